@@ -272,6 +272,9 @@ type Hands struct {
 	Host conn.Host // nil for a task that has none
 	// Guard is what GuardAgain calls; nil outside a run.
 	Guard func(ctx context.Context) error
+	// Stop is closed when the operator has asked to stop after this task. A long change that can be resumed may end
+	// earlier, with an error that wraps runs.ErrInterrupted. It may be nil.
+	Stop <-chan struct{}
 }
 
 // GuardAgain asks the task's guard again, if the survey that it has judged has become old. An Apply that has

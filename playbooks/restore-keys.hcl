@@ -1,7 +1,7 @@
 # Bring back deleted keys, while the cluster serves.
 #
 # 1. Read the keys as they were, and compare the cluster with them.
-# 2. Ask, if keys that exist would be overwritten.
+# 2. Ask, if keys that exist would be overwritten, or if the values may not fit this cluster.
 # 3. Write each key, unless a client has changed it since step 1.
 playbook "restore-keys" {
   language    = 1
@@ -16,13 +16,13 @@ headline {
 
 variable "prefix" {
   type        = string
-  description = "The key prefix, such as /service/. Empty for all keys."
+  description = "The key prefix, such as /service/. * stands for any text, as in /registry/*/shop/, and alone for all keys."
 }
 
 variable "from" {
   type        = string
   default     = null
-  description = "A revision of the cluster. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the absolute path of a snapshot. The last two may end with @REVISION. Default: the state before the largest recent deletion, or else the newest backup that has missing keys."
+  description = "A revision of the cluster, or deletion@REVISION from `etcdplay keys deleted`. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the absolute path of a snapshot or a data directory, or HOST:/PATH. A backup or a path may end with @REVISION. Default: the only deletion or backup that has missing keys; if there are several, you choose."
 }
 
 variable "overwrite" {
@@ -45,9 +45,23 @@ phase "restore" {
     typed   = task.compare.answer
   }
 
+  task "confirm" "other_cluster" {
+    when    = task.compare.other_cluster != ""
+    message = task.compare.other_cluster
+    typed   = "write keys of another cluster"
+  }
+
+  task "confirm" "unused_encryption" {
+    when    = task.compare.unused_encryption != ""
+    message = task.compare.unused_encryption
+    typed   = "the API servers can decrypt them"
+  }
+
   task "etcd_keys_restore" "write" {
-    comparison = task.compare.comparison
-    overwrite  = task.compare.answer != ""
+    comparison              = task.compare.comparison
+    overwrite               = task.compare.answer != ""
+    allow_other_cluster     = task.compare.other_cluster != ""
+    allow_unused_encryption = task.compare.unused_encryption != ""
   }
 }
 
@@ -64,4 +78,14 @@ output "restored" {
 output "newer" {
   value       = task.write.newer
   description = "The number of keys that were skipped because a client has changed them since the plan."
+}
+
+output "record" {
+  value       = task.write.record
+  description = "The file that names the keys that were written; empty if none was."
+}
+
+output "undo" {
+  value       = task.write.undo
+  description = "How to undo the run; empty if no key was written."
 }

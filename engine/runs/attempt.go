@@ -349,7 +349,8 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		look.Quiet = x.endQuiet()
 		return x.makeChange(ctx, host, look)
 	}
-	hands := engine.Hands{Look: look, Host: host, Guard: func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }}
+	hands := engine.Hands{Look: look, Host: host, Stop: x.stopped()}
+	hands.Guard = func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }
 	results, err := x.applyAndVerify(ctx, hands, state)
 	x.unmarkMemberStopping(err)
 	return results, err

@@ -128,14 +128,17 @@ func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.Back
 	var errs []error
 	for _, b := range c.copies {
 		f := fetched{Backup: b, Path: d.path(b), Notes: c.notes, Doubts: c.doubts}
+		p := places[slices.IndexFunc(places, func(p engine.BackupPlace) bool { return p.Name == b.Place })]
 		if d.has(b) {
+			if _, _, err := identitiesFor(p, b); err != nil {
+				f.Notes = append(f.Notes, "this is the decrypted copy of an earlier plan. Without it, the backup could not be read: "+oneLine(err))
+			}
 			return f, nil
 		}
 		if err := d.checkSpace(b.Snapshot.Size); err != nil {
 			return f, err
 		}
 		l.Say("loading backup %s from %s, %s", b.Name, b.Place, size.Format(b.Object.Size))
-		p := places[slices.IndexFunc(places, func(p engine.BackupPlace) bool { return p.Name == b.Place })]
 		err := Unpack(ctx, l, p, b, f.Path)
 		if err == nil {
 			for _, err := range errs {

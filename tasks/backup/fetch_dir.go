@@ -103,7 +103,7 @@ func (d fetchDir) removeOld(now time.Time) {
 			keep = plannedFor
 		}
 		if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > keep {
-			_ = os.Remove(filepath.Join(string(d), e.Name()))
+			_ = os.RemoveAll(filepath.Join(string(d), e.Name()))
 		}
 	}
 }

@@ -58,6 +58,9 @@ const sessionTries = 8
 func (s *Session) Send(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
 	for try := 1; ; try++ {
 		err := s.sendOnce(ctx, limit, send)
+		if err == nil && try > 1 { // or the error would stay in each later progress line
+			s.access.Look.Say("etcd answers again")
+		}
 		if err == nil || access.IsRefusal(err) || access.CredentialsRefused(err) || status.Code(err) == codes.ResourceExhausted || try == sessionTries {
 			return err
 		}

@@ -19,7 +19,6 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-status", statusOf),
 		onhost.Define("snapshot-restore", restoreOnHost),
 		onhost.Define("snapshot-unpack", unpackSnapshot),
-		onhost.Define("snapshot-keys", dbfile.ExtractKeys),
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("data-dir", datadir.Read),

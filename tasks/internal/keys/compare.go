@@ -14,16 +14,16 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/backup"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
 )
 
 func compareType() *engine.Type {
 	return engine.Define(engine.Spec[compareArgs, comparison, compareResults]{
 		Name: "etcd_keys_compare",
-		Doc: "Reads the keys below a prefix from the cluster's history, a backup or a snapshot, and compares the cluster with them. " +
+		Doc: "Reads the keys below a prefix from the cluster's history, a backup, a snapshot or a data directory, and compares the cluster with them. " +
 			"It does so once for the same arguments: the run uses what its plan has shown. The values to restore are kept in etcdplay's " +
 			"state directory, with mode 0600, until the run has ended. They are neither shown nor recorded.",
 		Effect: engine.Read, Where: engine.Controller, Timeout: 2 * time.Hour,
@@ -33,8 +33,8 @@ func compareType() *engine.Type {
 }
 
 type compareArgs struct {
-	Prefix    string `play:"prefix,required,nosecret" doc:"The key prefix; empty for all keys. A prefix in double quotes may use Go escapes for arbitrary bytes, as a plan shows them."`
-	From      string `play:"from,nosecret" doc:"A revision of the cluster, a backup as etcd_backup_fetch names it, or the absolute path of a snapshot on this machine. The last two may end with @REVISION." default:"the state before the largest recent deletion, or else the newest backup that has missing keys"`
+	Prefix    string `play:"prefix,required,nosecret" doc:"The key prefix, in which * stands for any bytes; empty for all keys. A prefix in double quotes has no wildcards, and may use Go escapes for arbitrary bytes, as a plan shows them."`
+	From      string `play:"from,nosecret" doc:"A source, as for etcdplay keys: a revision of the cluster, deletion@REVISION, deletions, a backup as etcd_backup_fetch names it, the absolute path of a snapshot or a data directory, or HOST:/PATH. The last three may end with @REVISION." default:"the only deletion or backup that has missing keys; if there are several, the task fails and lists them"`
 	Overwrite bool   `play:"overwrite" doc:"Whether the keys that differ are to be restored too." default:"false"`
 }
 
@@ -49,53 +49,80 @@ type compareResults struct {
 	Leased     int    `play:"leased" doc:"The number of keys that are left out because of a lease."`
 	Summary    string `play:"summary" doc:"What a restore would do, in words."`
 	Answer     string `play:"answer" doc:"The confirmation that the operator must type before the restore, such as: overwrite 3 keys. Empty if no key would be overwritten."`
+
+	OtherCluster     string `play:"other_cluster" doc:"A warning if the keys to write are from another cluster; else empty."`
+	UnusedEncryption string `play:"unused_encryption" doc:"A warning if Kubernetes has encrypted values to write with a key that no current value of their resource has; else empty."`
 }
 
 // comparison is what a plan has found. Its entries are in the run's file with the name ID.
 type comparison struct {
 	ID        string
 	ClusterID string
+	Prefix    string // the argument
 	Source    source
+	// The warnings that need a typed confirmation; see compareResults.
+	OtherCluster, UnusedEncryption string
 	tally
 }
 
 func checkCompare(a compareArgs) error {
-	_, _, err := parseFrom(a.From)
-	return err
+	if _, err := keysource.Parse(a.From); err != nil {
+		return &engine.ArgError{Arg: "from", Text: err.Error() + "."}
+	}
+	return nil
+}
+
+// makeJob returns the beginning of the names of the files for these arguments; see locateFile.
+func (a compareArgs) makeJob(l engine.Look) string {
+	return makeID(l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite))
 }
 
 func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparison, error) {
 	if !filepath.IsAbs(l.StateDir) {
 		return comparison{}, errors.New("this command has no state directory to keep the values in")
 	}
-	job := makeID(l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite))
-	prefix, choice := parseKey(a.Prefix), locateFile(l, job)
-	for c, err := range keyset.Read[comparison](choice) {
-		if err == nil {
-			c.tally, err = tallyEntries(keyset.Read[entry](locateFile(l, c.ID)), prefix)
-		}
-		if err == nil { // else it is made anew, and the engine refuses an ID that is not the plan's
-			return c, nil
-		}
+	job, pattern := a.makeJob(l), keyset.ParsePattern(a.Prefix)
+	if c, err := readComparison(l, job, pattern); err == nil { // else it is made anew, and the engine refuses an ID that is not the plan's
+		return c, nil
 	}
 	backup.RemoveFetched(l.StateDir, "") // what old plans have left
+	choice := locateFile(l, job)
 	if err := os.MkdirAll(filepath.Dir(choice), 0o700); err != nil {
 		return comparison{}, err
 	}
-	session, err := etcd.OpenSession(ctx, l)
-	if err != nil {
-		return comparison{}, err
-	}
-	s := search{look: l, live: liveKeys{session, prefix}, overwrite: a.Overwrite, job: job, file: locateFile(l, job+".new")}
+	s := search{look: l, args: a, opener: &keysource.Opener{Look: l, Pattern: pattern}, file: locateFile(l, job+".new")}
+	defer s.opener.Close()
 	defer os.Remove(s.file) // it is there only after an error
-	if err := s.compareFrom(ctx, a.From); err != nil {
+	if err := s.run(ctx); err != nil {
 		return comparison{}, err
 	}
-	s.ID, s.ClusterID = job+"."+makeID(s.Source.String(), s.Source.Sum, string(s.digest)), session.Cluster.ID
+	s.ID, s.ClusterID = job+"."+makeID(s.Source.String(), s.Source.Sum, string(s.digest)), s.live.Cluster.ID
+	s.Prefix = a.Prefix
 	if err := os.Rename(s.file, locateFile(l, s.ID)); err != nil {
 		return comparison{}, err
 	}
 	return s.comparison, keyset.Write(choice, func(yield func(comparison, error) bool) { yield(s.comparison, nil) })
+}
+
+func (s *search) run(ctx context.Context) error {
+	name, err := keysource.Parse(s.args.From)
+	if err != nil {
+		return err
+	}
+	if s.live, err = s.opener.Cluster(ctx); err != nil {
+		return err
+	}
+	if s.args.From == "" {
+		err = s.compareUnnamed(ctx)
+	} else if err = s.compareNamed(ctx, name); err == nil && len(s.names) == 0 {
+		err = fmt.Errorf("no key matches %s, now or in %s. Check the prefix: %s shows the prefixes of that source",
+			s.live.Pattern, s.Source, advice.Inline("keys", "top", "--from", s.args.From))
+	}
+	if err != nil {
+		return err
+	}
+	s.UnusedEncryption, err = describeUnusedEncryption(ctx, s.live, s.kubernetes)
+	return err
 }
 
 func makeID(parts ...string) string {
@@ -106,34 +133,33 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 	r := compareResults{
 		Comparison: c.ID, Source: c.Source.String(), Revision: c.Source.Revision, Missing: len(c.names[missing]),
 		Differing: len(c.names[differing]), Same: len(c.names[same]), New: len(c.names[added]), Leased: len(c.names[leased]),
+		OtherCluster: c.OtherCluster, UnusedEncryption: c.UnusedEncryption,
 	}
-	below := showKey(parseKey(a.Prefix))
+	below := keyset.ParsePattern(a.Prefix).String()
 	r.Summary = fmt.Sprintf("%s below %s, from %s", describeWrites(r.Missing, c.wanted-r.Missing), below, r.Source)
 	switch {
 	case c.wanted > r.Missing:
 		r.Answer = describeWrites(0, r.Differing)
-	case len(c.names) == 0:
-		r.Summary = fmt.Sprintf("no key begins with %s, now or at %s; check the prefix", below, r.Source)
 	case c.wanted == 0 && r.Leased > 0:
-		r.Summary = fmt.Sprintf("no key without a lease is missing below %s since %s", below, r.Source)
+		r.Summary = fmt.Sprintf("no key without a lease is missing below %s that is in %s", below, r.Source)
 	case c.wanted == 0:
-		r.Summary = fmt.Sprintf("no key is missing below %s since %s", below, r.Source)
+		r.Summary = fmt.Sprintf("no key is missing below %s that is in %s", below, r.Source)
 	}
 	return r
 }
 
-// mostShown is how many deletions, folders and keys with a lease a plan names in short.
+// mostShown is how many prefixes and keys with a lease a plan names in short.
 const mostShown = 10
 
 const kubernetesWarning = "a controller may delete restored objects again: an object whose owner is gone or has a new UID, an object that was already being deleted, everything in a terminating namespace, a Pod whose node is gone, and the token of a deleted ServiceAccount. " +
-	"First recreate a deleted namespace with kubectl, and restore owners before their dependents"
+	"So restore a namespace as a whole, with the prefix /registry/*/NAME/, and owners together with their dependents"
 
 func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned, compareResults) {
 	if !p.Observed {
 		return engine.Planned{Summary: "the keys are compared with an earlier state"}, compareResults{}
 	}
 	planned := engine.Planned{Evidence: true, Lists: c.names}
-	planned.Summary = describeStates(func(state string) int { return len(c.names[state]) }) + " below " + showKey(parseKey(a.Prefix))
+	planned.Summary = describeStates(func(state string) int { return len(c.names[state]) }) + " below " + keyset.ParsePattern(a.Prefix).String()
 	add := func(name string, values ...string) {
 		for i, v := range shortenList(values) {
 			if d := (engine.Detail{Name: name, Value: v}); v != "" {
@@ -147,13 +173,13 @@ func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned
 	add("source", c.Source.String())
 	add("chosen", c.Source.Why)
 	add("note", c.Source.Notes...)
-	add("deletion", describeDeletions(c.Source)...)
+	add("warning", slices.DeleteFunc([]string{c.OtherCluster, c.UnusedEncryption}, func(w string) bool { return w == "" })...)
 	add("folder", describeFolders(c.folders)...)
 	add("leased, left out", strings.Join(shortenList(c.names[leased]), ", "))
 	if len(c.names[differing]) > 0 && !a.Overwrite {
 		add("overwrite", "false, so the keys that differ stay as they are")
 	}
-	if c.kubernetes {
+	if len(c.kubernetes) > 0 {
 		add("Kubernetes", kubernetesWarning)
 	}
 	return planned, reportCompare(a, c)
@@ -181,24 +207,7 @@ func describeFolders(folders map[string]map[string]int) (lines []string) {
 	for _, name := range slices.SortedFunc(maps.Keys(folders), func(a, b string) int {
 		return cmp.Or(folders[b][missing]-folders[a][missing], folders[b][differing]-folders[a][differing], cmp.Compare(a, b))
 	}) {
-		lines = append(lines, describeStates(func(state string) int { return folders[name][state] })+" in "+showKey([]byte(name)))
-	}
-	return lines
-}
-
-// describeDeletions begins with those of which most keys are still gone.
-func describeDeletions(s source) (lines []string) {
-	for _, d := range slices.SortedFunc(slices.Values(s.Deletions), func(a, b keyset.Deletion) int {
-		return cmp.Or((b.Keys-b.Back)-(a.Keys-a.Back), cmp.Compare(b.First, a.First))
-	}) {
-		line := fmt.Sprintf("%s at revision %d", prose.Count(d.Keys, "key"), d.First)
-		if d.Last > d.First {
-			line = fmt.Sprintf("%s one by one, at revisions %d to %d", prose.Count(d.Keys, "key"), d.First, d.Last)
-		}
-		if d.Back > 0 {
-			line += fmt.Sprintf(", %d created again", d.Back)
-		}
-		lines = append(lines, line+"; before it: from="+strings.TrimPrefix(fmt.Sprintf("%s@%d", s.Name, d.First-1), "@"))
+		lines = append(lines, describeStates(func(state string) int { return folders[name][state] })+" in "+keyset.Show([]byte(name)))
 	}
 	return lines
 }

@@ -25,41 +25,25 @@ type entry struct {
 	Wanted     bool   // it is to be written
 	Value      []byte // of the source, if it is Wanted
 	Then, Seen int64  // the revision of its last write in the source and in the cluster; zero where it is not
-	Returned   bool   // it was deleted, and created again with the same value
 }
 
-// compareKeys yields an entry for each key of two sorted sequences.
-func compareKeys(source, cluster iter.Seq2[keyset.Key, error], overwrite bool) iter.Seq2[entry, error] {
-	return keyset.Stream(func(yield func(entry) bool) error {
-		nextThen, stopThen := iter.Pull2(source)
-		defer stopThen()
-		nextNow, stopNow := iter.Pull2(cluster)
-		defer stopNow()
-		var then, now keyset.Key // without a name: used up, or at the end
-		for {
-			var err error
-			if then.Name == nil {
-				then, err, _ = nextThen()
+// compareKeys yields an entry for each key of two sorted sequences. untouched is that of the source.
+func compareKeys(source, cluster iter.Seq2[keyset.Key, error], overwrite bool, untouched int64) iter.Seq2[entry, error] {
+	return func(yield func(entry, error) bool) {
+		for pair, err := range keyset.Join(source, cluster) {
+			then, now := pair.Left, pair.Right
+			e := entry{Name: now.Name, State: added}
+			switch {
+			case then.Name != nil:
+				e = compareKey(then, now, overwrite)
+			case untouched > 0 && now.Created <= untouched:
+				e.State = same
 			}
-			if now.Name == nil && err == nil {
-				now, err, _ = nextNow()
-			}
-			var e entry
-			switch none, order := (keyset.Key{}), bytes.Compare(then.Name, now.Name); {
-			case err != nil, then.Name == nil && now.Name == nil:
-				return err
-			case order == 0:
-				e, then, now = compareKey(then, now, overwrite), none, none
-			case now.Name == nil, then.Name != nil && order < 0:
-				e, then = compareKey(then, none, overwrite), none
-			default:
-				e, now = entry{Name: now.Name, State: added}, none
-			}
-			if !yield(e) {
-				return nil
+			if !yield(e, err) {
+				return
 			}
 		}
-	})
+	}
 }
 
 // compareKey compares a key of the source with that of the cluster, which is zero if it is missing.
@@ -71,7 +55,7 @@ func compareKey(then, now keyset.Key, overwrite bool) entry {
 	case now.Name == nil:
 		e.State, e.Wanted = missing, true
 	case bytes.Equal(then.Value, now.Value):
-		e.State, e.Returned = same, now.Created != then.Created
+		e.State = same
 	case now.Leased:
 		e.State = leased
 	default:
@@ -96,16 +80,15 @@ func readWanted(file string) iter.Seq2[keyset.Key, error] {
 
 // tally is a comparison without its values.
 type tally struct {
-	names      map[string][]string       // as showKey has them, by state
+	names      map[string][]string       // as keyset.Show has them, by state
 	folders    map[string]map[string]int // the number of keys by folder and state
 	wanted     int
-	returned   int
-	kubernetes bool   // a wanted key is an object of Kubernetes
-	digest     []byte // of the wanted keys and their revisions. That of a value would let one guess it.
+	kubernetes map[encryption]int // the number of wanted keys that are objects of Kubernetes
+	digest     []byte             // of the wanted keys and their revisions. That of a value would let one guess it.
 }
 
 func tallyEntries(entries iter.Seq2[entry, error], prefix []byte) (tally, error) {
-	t := tally{names: map[string][]string{}, folders: map[string]map[string]int{}}
+	t := tally{names: map[string][]string{}, folders: map[string]map[string]int{}, kubernetes: map[encryption]int{}}
 	digest := sha256.New()
 	for e, err := range entries {
 		if err != nil {
@@ -116,14 +99,12 @@ func tallyEntries(entries iter.Seq2[entry, error], prefix []byte) (tally, error)
 			t.folders[folder] = map[string]int{}
 		}
 		t.folders[folder][e.State]++
-		t.names[e.State] = append(t.names[e.State], showKey(e.Name))
-		if e.Returned {
-			t.returned++
-		}
+		t.names[e.State] = append(t.names[e.State], keyset.Show(e.Name))
 		if e.Wanted {
 			t.wanted++
-			t.kubernetes = t.kubernetes || bytes.HasPrefix(e.Name, []byte("/registry/")) ||
-				bytes.HasPrefix(e.Value, []byte("k8s\x00")) || bytes.HasPrefix(e.Value, []byte("k8s:enc:"))
+			if keyset.IsOfKubernetes(e.Name, e.Value) {
+				t.kubernetes[findEncryption(e.Name, e.Value)]++
+			}
 			fmt.Fprintf(digest, "%x %d %d\n", e.Name, e.Then, e.Seen)
 		}
 	}

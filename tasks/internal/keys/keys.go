@@ -1,13 +1,11 @@
 // Package keys has the task types that bring deleted keys back while the cluster serves. One compares the keys
 // below a prefix with an earlier state, and the other writes what that comparison has found. Values pass
 // between them in a file of the state folder, and never through the engine, so no plan or journal has them.
-// Begin reading at compare.go, then source.go and restore.go. It must not know what a value means.
+// Begin reading at compare.go, then source.go, candidates.go and restore.go. It must not know how sources are read.
 package keys
 
 import (
 	"path/filepath"
-	"strconv"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -19,21 +17,4 @@ func Types() []*engine.Type { return []*engine.Type{compareType(), restoreType()
 // name and the arguments. backup.RemoveFetched removes them.
 func locateFile(l engine.Look, name string) string {
 	return filepath.Join(l.StateDir, "fetched", l.RunID+"."+name+".keys")
-}
-
-// showKey returns a key as it is if that is one word of ASCII, and else in quotes, with Go's escapes.
-func showKey(key []byte) string {
-	quoted := strconv.QuoteToASCII(string(key))
-	if len(key) > 0 && len(quoted) == len(key)+2 && !strings.ContainsAny(quoted, " `") {
-		return string(key)
-	}
-	return strings.ReplaceAll(quoted, "`", `\x60`) // backquotes mark a command in a message
-}
-
-// parseKey reads what showKey returns.
-func parseKey(text string) []byte {
-	if key, err := strconv.Unquote(text); err == nil && text[0] == '"' {
-		return []byte(key)
-	}
-	return []byte(text)
 }

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"net"
@@ -19,9 +20,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
 )
 
 func TestMain(m *testing.M) { sandboxtest.Main(m) }
@@ -43,7 +47,7 @@ func TestCompareKeys(t *testing.T) {
 		true:  "a new, b missing1, c differing1, d same, e leased, f leased, g new, h missing1",
 	} {
 		var got []string
-		for e := range compareKeys(listKeys("b1 c1 d1 e1~ f1 h1"), listKeys("a2 c2 d1 f2~ g2"), overwrite) {
+		for e := range compareKeys(listKeys("b1 c1 d1 e1~ f1 h1"), listKeys("a2 c2 d1 f2~ g2"), overwrite, 0) {
 			got = append(got, fmt.Sprintf("%s %s%s", e.Name, e.State, e.Value))
 		}
 		if got := strings.Join(got, ", "); got != want {
@@ -52,21 +56,70 @@ func TestCompareKeys(t *testing.T) {
 	}
 }
 
-func TestShowKey(t *testing.T) {
-	for key, want := range map[string]string{"/a/b": "/a/b", "": `""`, "a b": `"a b"`, "\x1b[2J\xff\n": `"\x1b[2J\xff\n"`, `"a"`: `"\"a\""`, "'a'": "'a'", "`": `"\x60"`} {
-		if got := showKey([]byte(key)); got != want || string(parseKey(got)) != key {
-			t.Errorf("%q: got %s, which reads as %q; want %s", key, got, parseKey(got), want)
+func TestFindDoubt(t *testing.T) {
+	own, other := keyset.Deletion{Revision: 5, Last: 5}, keyset.Deletion{Revision: 8, Last: 8}
+	returned := func(d keyset.Deletion, revision int64) keyset.Deletion {
+		d.Returned = revision
+		return d
+	}
+	deletion, inBackup := []candidate{{deletion: &own}}, []candidate{{}}
+	whole, compacted := &keyset.History{Oldest: 1}, &keyset.History{Oldest: 3}
+	for name, c := range map[string]struct {
+		findings
+		isMixed bool
+		want    string
+	}{
+		"one deletion":                     {findings: findings{candidates: deletion}},
+		"only the backup":                  {findings: findings{candidates: inBackup, deletions: []keyset.Deletion{other}}},
+		"a deletion and the backup":        {findings: findings{candidates: append(deletion, inBackup...)}, want: "2 possible causes"},
+		"a series":                         {findings: findings{candidates: deletion}, isMixed: true, want: "one by one"},
+		"an unread backup":                 {findings: findings{candidates: deletion, unread: os.ErrPermission, past: compacted}, want: "could not be read"},
+		"which the whole history includes": {findings: findings{candidates: deletion, unread: os.ErrPermission, past: whole}},
+		"a restore that was begun":         {findings: findings{candidates: deletion, deletions: []keyset.Deletion{returned(own, 9)}}},
+		"an earlier restore":               {findings: findings{candidates: deletion, deletions: []keyset.Deletion{returned(other, 4)}, returns: []int64{4}}},
+		"a later restore":                  {findings: findings{candidates: deletion, deletions: []keyset.Deletion{returned(other, 9)}}, want: "left out"},
+		"a later restore from the backup":  {findings: findings{candidates: deletion, returns: []int64{9}}, want: "left out"},
+		"the backup after a restore":       {findings: findings{candidates: inBackup, deletions: []keyset.Deletion{returned(other, 9)}}, want: "left out"},
+	} {
+		if got := c.findDoubt(!c.isMixed); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-func TestParseFrom(t *testing.T) {
-	for from, want := range map[string]string{
-		"": " 0", "12": " 12", "latest@7": "latest 7", "2026-12-24": "2026-12-24 0", "/a@b/c.db": "/a@b/c.db 0", "/c.db@3": "/c.db 3",
-		"0": "", "-4": "", "c.db": "", "latest@": "", "99999999999999999999": "",
+func TestDescribeOtherCluster(t *testing.T) {
+	urls := []string{"http://192.0.2.1:2380"}
+	live := world.Cluster{ID: "c1", Members: []world.Member{{ID: "a", Name: "one", PeerURLs: urls}}}
+	file := func(id, name, sum string) *keysource.Source {
+		return &keysource.Source{Name: keysource.Name{Kind: keysource.File, Text: "/s"}, Sum: sum, Members: []keysource.Member{{ID: id, Name: name, PeerURLs: urls}}}
+	}
+	stored := func(clusterID string) *keysource.Source {
+		return &keysource.Source{Name: keysource.Name{Kind: keysource.Backup}, Backup: &backup.Backup{Record: backup.Record{ClusterID: clusterID}}}
+	}
+	for name, c := range map[string]struct {
+		from    *keysource.Source
+		isOther bool
+	}{
+		"the history":                    {&keysource.Source{}, false},
+		"a snapshot with a member":       {file("a", "one", "5e"), false},
+		"a snapshot of the same hosts":   {file("b", "one", "5e"), true},
+		"data that a restore set aside":  {file("b", "one", ""), false},
+		"the data of another cluster":    {file("b", "two", ""), true},
+		"a backup":                       {stored("c1"), false},
+		"a backup from before a restore": {stored("c0"), true},
 	} {
-		if name, revision, err := parseFrom(from); (err != nil) != (want == "") || err == nil && fmt.Sprint(name, " ", revision) != want {
-			t.Errorf("%q: got %q, %d, %v; want %q", from, name, revision, err, want)
+		if got := describeOtherCluster(c.from, live); (got != "") != c.isOther {
+			t.Errorf("%s: got %q, want a warning: %t", name, got, c.isOther)
+		}
+	}
+}
+
+func TestFindEncryption(t *testing.T) {
+	for key, want := range map[string]string{
+		"/registry/secrets/shop/a.b": "/registry/secrets/", "/registry/example.com/things/shop/a": "/registry/example.com/things/", "/a": "/", "a": "",
+	} {
+		if got := findEncryption([]byte(key), []byte("k8s:enc:aescbc:v1:key1:a:b")); got != (encryption{want, "aescbc:v1:key1"}) {
+			t.Errorf("%s: got %+v, want %s and key1", key, got, want)
 		}
 	}
 }
@@ -81,6 +134,10 @@ func TestGuardQuota(t *testing.T) {
 		if v := guardRestore("", restoreArgs{}, restoreState{Bytes: 30, Request: 5, Members: []etcd.MemberSpace{m}}, nil); v.OK() != want {
 			t.Errorf("%+v: got %+v, want %t", m, v, want)
 		}
+	}
+	scattered := restoreState{Bytes: 30, Large: 30, Members: []etcd.MemberSpace{{Size: 90, InUse: 10, Quota: 100}}}
+	if v := guardRestore("", restoreArgs{}, scattered, nil); v.OK() || !strings.Contains(v.Checks[0].Help, "defrag") {
+		t.Errorf("large values and free pages: got %+v, want a refusal that advises defrag", v)
 	}
 }
 
@@ -145,7 +202,7 @@ func TestRestore(t *testing.T) {
 		}
 		found, err := observeCompare(ctx, l, compareArgs{Prefix: prefix, Overwrite: true})
 		must(nil, err)
-		return restoreArgs{found.ID, true}
+		return restoreArgs{Comparison: found.ID, Overwrite: true}
 	}
 
 	laws := enginetest.Case{
@@ -162,17 +219,16 @@ func TestRestore(t *testing.T) {
 	if _, err := observeRestore(ctx, l, restoreArgs{Comparison: a.Comparison}); err == nil {
 		t.Error("keys would be overwritten without the argument overwrite")
 	}
-	short, cancel := context.WithCancel(ctx)
-	defer cancel()
-	h := engine.Hands{Look: l}
-	h.Progress = func(int64, int64) { cancel() }
-	if got, err := applyRestore(short, h, a, restoreState{}); err == nil || got.Restored != batchKeys {
+	stop := make(chan struct{})
+	h := engine.Hands{Look: l, Stop: stop}
+	h.Progress = func(int64, int64) { close(stop) }
+	if got, err := applyRestore(ctx, h, a, restoreState{}); !errors.Is(err, runs.ErrInterrupted) || got.Restored != batchKeys {
 		t.Fatalf("got %+v, %v; want an end after %d keys", got, err, batchKeys)
 	}
 	must(c.Txn(ctx).Then(clientv3.OpDelete("b000"), clientv3.OpPut("b150", "newer"), clientv3.OpPut("b151", "old"),
 		clientv3.OpPut("b197", "newer"), clientv3.OpDelete("b198")).Commit())
 	must(c.Compact(ctx, read("b").Header.Revision))
-	if got, err := applyRestore(ctx, h, a, restoreState{}); err != nil || got != (progress{197, 3}) {
+	if got, err := applyRestore(ctx, engine.Hands{Look: l}, a, restoreState{}); err != nil || got.Restored != 197 || got.Newer != 3 {
 		t.Errorf("got %+v, %v; want 197 restored and 3 newer", got, err)
 	}
 	byValue := map[string][]string{}

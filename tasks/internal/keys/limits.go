@@ -13,15 +13,22 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
 // putOverhead is what etcd adds to the bytes of each write when it checks the quota.
 const putOverhead = 256
 
+// page is the size of a page in a database.
+const page = 4096
+
+// isLarge reports whether an entry needs several adjacent pages. etcd puts at least two entries into one.
+func isLarge(e entry) bool { return 2*estimateSpace(e) > page*21/20 }
+
 // estimateSpace returns the bytes that an entry takes in a database. etcd fills a page to 90 %, and with at least
 // two entries, for which it takes as many whole pages as they need. A twentieth is added for the tree above them.
 func estimateSpace(e entry) int64 {
-	const page, overhead = 4096, 64
+	const overhead = 64
 	bytes := int64(len(e.Name) + len(e.Value) + overhead)
 	together := max(2, page*9/10/bytes)
 	return (together*bytes/page + 1) * page / together * 21 / 20
@@ -47,14 +54,20 @@ func guardRestore(_ string, _ restoreArgs, s restoreState, _ *world.World) (v wo
 		largest = max(largest, m.Quota, m.Size+s.Bytes)
 	}
 	for _, m := range s.Members {
-		// Free pages are used first. etcd adds a request to the size of the file before it compares with the quota.
-		if after := max(m.Size, m.InUse+s.Bytes) + s.Request; m.Quota > 0 {
-			v.Checks = append(v.Checks, world.Check{
-				ID: "fits-quota", Holds: after < m.Quota,
-				Text: fmt.Sprintf("with these keys, %s needs about %s, and its quota is %s", m.Name, size.Format(after), size.Format(m.Quota)),
-				Help: "Use a longer prefix, or raise the quota: " + advice.Run("configure", fmt.Sprintf("set=quota-backend-bytes=%dGiB", largest>>30+2)),
-			})
+		if m.Quota == 0 {
+			continue
 		}
+		// Free pages are used first, but a large value needs adjacent ones, which may not exist. etcd adds a request to the
+		// size of the file before it compares with the quota.
+		after := max(m.Size+s.Large, m.InUse+s.Bytes) + s.Request
+		help := "Use a longer prefix, or raise the quota: " + adviseQuota(largest)
+		if m.InUse+s.Bytes+s.Request < m.Quota {
+			help = "The keys fit once the free pages of the database are released: " + advice.Run("defrag")
+		}
+		v.Checks = append(v.Checks, world.Check{
+			ID: "fits-quota", Holds: after < m.Quota, Help: help,
+			Text: fmt.Sprintf("with these keys, %s needs about %s, and its quota is %s", m.Name, size.Format(after), size.Format(m.Quota)),
+		})
 	}
 	return v
 }
@@ -91,7 +104,7 @@ func precheckRestore(ctx context.Context, l engine.Look, a restoreArgs, _ *world
 		return err
 	}
 	return &world.Refusal{Failed: []world.Check{{
-		ID: "fits-request", Text: fmt.Sprintf("etcd refuses a request of %s, which is needed for %s", size.Format(int64(measureRequest(largest))), showKey(largest.Name)),
+		ID: "fits-request", Text: fmt.Sprintf("etcd refuses a request of %s, which is needed for %s", size.Format(int64(measureRequest(largest))), keyset.Show(largest.Name)),
 		Help: "Raise its limit: " + advice.Run("configure", fmt.Sprintf("set=max-request-bytes=%d", (measureRequest(largest)>>20+2)<<20)),
 	}}}
 }

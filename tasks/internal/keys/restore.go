@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
@@ -28,8 +29,9 @@ func restoreType() *engine.Type {
 	return engine.Define(engine.Spec[restoreArgs, restoreState, progress]{
 		Name: "etcd_keys_restore",
 		Doc: "Writes the keys that etcd_keys_compare has found, while the cluster serves. " +
-			"A key is written only if it is still as the comparison saw it, and none is deleted. The plan checks the quota. " +
-			"It tests the user's permissions and etcd's request size limit with transactions whose condition is never true.",
+			"A key is written only if it is still as the comparison saw it, and none is deleted. The plan checks the quota, " +
+			"and the run stops before it would raise the alarm NOSPACE. The names of the written keys are recorded in the run's directory. " +
+			"The plan also tests the user's permissions and etcd's request size limit with transactions whose condition is never true.",
 		Example: `task "etcd_keys_compare" "flags" {
   prefix = "/flags/"
   from   = "latest"
@@ -54,12 +56,27 @@ task "etcd_keys_restore" "back" {
 type restoreArgs struct {
 	Comparison string `play:"comparison,required,filename,nosecret" doc:"The result comparison of etcd_keys_compare."`
 	Overwrite  bool   `play:"overwrite" doc:"Allows a comparison that overwrites keys. Ask the operator to type the comparison's answer first." default:"false"`
+
+	AllowOtherCluster     bool `play:"allow_other_cluster" doc:"Allows a comparison with the warning other_cluster. Ask the operator to confirm it first." default:"false"`
+	AllowUnusedEncryption bool `play:"allow_unused_encryption" doc:"Allows a comparison with the warning unused_encryption. Ask the operator to confirm it first." default:"false"`
 }
 
 // progress counts the wanted entries that are done, from the first.
 type progress struct {
 	Restored int `play:"restored" doc:"The number of keys that were set to the source's value."`
 	Newer    int `play:"newer" doc:"The number of keys that were skipped, because a client changed them after the comparison."`
+
+	Record string `play:"record" json:"-" doc:"The file in the run's directory that names the keys that were written; empty if none was."`
+	Undo   string `play:"undo" json:"-" doc:"How to undo the writes; empty if no key was written."`
+}
+
+// addRecord returns the results of a run that has ended.
+func (p progress) addRecord(l engine.Look, a restoreArgs) progress {
+	c, _ := a.readChoice(l) // observeRestore has read it
+	if p.Undo = adviseUndo(l, c.Prefix); p.Undo != "" {
+		p.Record = locateRecord(l)
+	}
+	return p
 }
 
 // progressFormat has a fixed length, so that one write replaces the file's content.
@@ -71,6 +88,7 @@ type restoreState struct {
 	Missing   int                `json:"missing"`
 	Differing int                `json:"differing"`
 	Bytes     int64              `json:"bytes"` // that they take in a database
+	Large     int64              `json:"-"`     // those of them that need adjacent pages
 	Request   int64              `json:"-"`     // the most that etcd counts against the quota for one transaction
 	Members   []etcd.MemberSpace `json:"-"`
 	Alarms    []string           `json:"-"`
@@ -85,7 +103,7 @@ func (a restoreArgs) readLeft(l engine.Look) (done progress, left iter.Seq2[entr
 		for e, err := range keyset.Read[entry](locateFile(l, a.Comparison)) {
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
-				return fmt.Errorf("the values of this comparison are not on this machine (%w). Abort the run, and start a new one", err)
+				return explainAbsence(err)
 			case err != nil:
 				return err
 			case !e.Wanted:
@@ -101,14 +119,43 @@ func (a restoreArgs) readLeft(l engine.Look) (done progress, left iter.Seq2[entr
 	})
 }
 
+func explainAbsence(err error) error {
+	return fmt.Errorf("the values of this comparison are not on this machine (%w). Abort the run, and start a new one", err)
+}
+
+func (a restoreArgs) readChoice(l engine.Look) (comparison, error) {
+	job, _, _ := strings.Cut(a.Comparison, ".")
+	return readChoice(l, job)
+}
+
+// checkWarnings refuses a comparison with a warning that the arguments do not allow.
+func (a restoreArgs) checkWarnings(l engine.Look) error {
+	c, err := a.readChoice(l)
+	switch {
+	case err != nil:
+		return explainAbsence(err)
+	case c.OtherCluster != "" && !a.AllowOtherCluster:
+		return errors.New(c.OtherCluster + " To write its keys, this task needs allow_other_cluster = true")
+	case c.UnusedEncryption != "" && !a.AllowUnusedEncryption:
+		return errors.New(c.UnusedEncryption + " Then this task needs allow_unused_encryption = true")
+	}
+	return nil
+}
+
 func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (restoreState, error) {
+	if err := a.checkWarnings(l); err != nil {
+		return restoreState{}, err
+	}
 	done, left := a.readLeft(l)
-	s := restoreState{Done: done}
+	s := restoreState{Done: done.addRecord(l, a)}
 	err := sendBatches(left, func(batch []entry) error {
 		var request int64
 		for _, e := range batch {
 			request += int64(measureRequest(e)) + putOverhead
 			s.Bytes += estimateSpace(e)
+			if isLarge(e) {
+				s.Large += estimateSpace(e)
+			}
 			if e.State == missing {
 				s.Missing++
 			} else {
@@ -131,7 +178,7 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (restoreS
 }
 
 func planRestore(p engine.Planning, _ restoreArgs, s restoreState) (engine.Planned, progress) {
-	planned := engine.Planned{Needed: true, Summary: "the keys are known during the run", Unknown: []string{"restored", "newer"}, Action: engine.Action{Do: "restore", Whom: "keys"}}
+	planned := engine.Planned{Needed: true, Summary: "the keys are known during the run", Unknown: []string{"restored", "newer", "record", "undo"}, Action: engine.Action{Do: "restore", Whom: "keys"}}
 	if !p.Observed {
 		return planned, progress{}
 	}
@@ -165,37 +212,55 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		return done, engine.Definite(err)
 	}
 	defer f.Close()
+	record, err := openRecord(h.Look)
+	if err != nil {
+		return done, engine.Definite(err)
+	}
+	defer record.Close()
 	total, bytes := done.Restored+done.Newer+s.Missing+s.Differing, int64(0)
+	space := spaceWatch{look: h.Look}
+	_, space.room = findRoom(session.ReadSpace(ctx))
 	err = sendBatches(left, func(batch []entry) error {
-		newer, err := writeBatch(ctx, session, batch)
+		select {
+		case <-h.Stop:
+			return runs.ErrInterrupted
+		default:
+		}
+		if err := space.reserve(ctx, batch); err != nil {
+			return err
+		}
+		restored, err := writeBatch(ctx, session, batch)
 		if err != nil {
+			return err
+		}
+		if err := appendRecord(record, restored); err != nil {
 			return err
 		}
 		for _, e := range batch {
 			bytes += estimateSpace(e)
 		}
 		h.Progress(bytes, s.Bytes)
-		done = progress{done.Restored + len(batch) - newer, done.Newer + newer}
+		done.Restored, done.Newer = done.Restored+len(restored), done.Newer+len(batch)-len(restored)
 		_, err = f.WriteAt(fmt.Appendf(nil, progressFormat, done.Restored, done.Newer), 0)
 		return err
 	})
 	if err != nil {
 		return done, fmt.Errorf("after %d of %s: %w", done.Restored+done.Newer, prose.Count(total, "key"), err)
 	}
-	return done, nil
+	return done.addRecord(h.Look, a), record.Sync()
 }
 
 func settleRestore(_ context.Context, l engine.Look, a restoreArgs, s restoreState) (engine.Settlement, progress, error) {
 	done, _ := a.readLeft(l)
 	total := s.Done.Restored + s.Done.Newer + s.Missing + s.Differing
-	return plans.Settlement(done.Restored+done.Newer >= total, true), done, nil
+	return plans.Settlement(done.Restored+done.Newer >= total, true), done.addRecord(l, a), nil
 }
 
 // verifyRestore checks that etcd has answered for each key. It does not read them: clients may have changed them again.
 func verifyRestore(_ context.Context, l engine.Look, a restoreArgs, _ progress) error {
 	_, left := a.readLeft(l)
 	for e, err := range left {
-		return cmp.Or(err, fmt.Errorf("%s was not written", showKey(e.Name)))
+		return cmp.Or(err, fmt.Errorf("%s was not written", keyset.Show(e.Name)))
 	}
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
 )
 
 // One transaction has etcd's default of max-txn-ops, and a third of its default of max-request-bytes.
@@ -21,6 +23,9 @@ const (
 	batchKeys  = 128
 	batchBytes = 512 << 10
 )
+
+// errNoRoom is in the error for a batch that could raise the alarm NOSPACE.
+var errNoRoom = errors.New("no room below the quota")
 
 // measureRequest returns about how many bytes the entry adds to a transaction.
 func measureRequest(e entry) int { return 3*len(e.Name) + len(e.Value) }
@@ -48,9 +53,9 @@ func sendInParts(batch []entry, send func([]entry) error) error {
 		return nil
 	}
 	err := send(batch)
-	smallerMayPass := isTooLarge(err) || errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrPermissionDenied)
+	smallerMayPass := isTooLarge(err) || errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrPermissionDenied) || errors.Is(err, errNoRoom)
 	if len(batch) == 1 || !smallerMayPass {
-		return explainDenial(err, "write "+showKey(batch[0].Name))
+		return keysource.ExplainDenial(err, "write "+keyset.Show(batch[0].Name))
 	}
 	if err := sendInParts(batch[:len(batch)/2], send); err != nil {
 		return err
@@ -74,31 +79,33 @@ func buildTxn(batch []entry) *pb.TxnRequest {
 }
 
 func sendTxn(ctx context.Context, s *etcd.Session, q *pb.TxnRequest) (answer *pb.TxnResponse, err error) {
-	err = s.Send(ctx, requestTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+	err = s.Send(ctx, keysource.RequestTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		answer, err = pb.NewKVClient(cc).Txn(ctx, q, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 		return err
 	})
 	return answer, err
 }
 
-// writeBatch writes the entries whose keys are as they were seen, and counts those that a client has changed.
+// writeBatch writes the entries whose keys are as they were seen, and returns them. The others were changed by a client.
 // A key that has the wanted value counts as written: an answer may have been lost.
-func writeBatch(ctx context.Context, s *etcd.Session, batch []entry) (newer int, err error) {
+func writeBatch(ctx context.Context, s *etcd.Session, batch []entry) (done []written, err error) {
 	for len(batch) > 0 {
 		answer, err := sendTxn(ctx, s, buildTxn(batch))
-		if err != nil || answer.Succeeded {
-			return newer, err
+		if err != nil {
+			return nil, err
 		}
 		var unchanged []entry
 		for i, e := range batch {
-			switch now := answer.Responses[i].GetResponseRange().Kvs; {
+			switch now := answer.Responses[i].GetResponseRange().GetKvs(); {
+			case answer.Succeeded:
+				done = append(done, written{e, answer.Header.Revision})
 			case len(now) == 0 && e.Seen == 0, len(now) > 0 && now[0].ModRevision == e.Seen:
 				unchanged = append(unchanged, e)
-			case len(now) == 0 || !bytes.Equal(now[0].Value, e.Value):
-				newer++
+			case len(now) > 0 && bytes.Equal(now[0].Value, e.Value):
+				done = append(done, written{e, now[0].ModRevision})
 			}
 		}
 		batch = unchanged
 	}
-	return newer, nil
+	return done, nil
 }

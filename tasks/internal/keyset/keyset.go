@@ -1,11 +1,14 @@
-// Package keyset has etcd's keys as plain values: a file of them, and the deletions in their history.
-// It knows neither clusters nor snapshots, so that the readers of both can use it.
+// Package keyset has etcd's keys as plain values: patterns that select them, their history sorted by name, and
+// the deletions in that history. It must not know clusters or snapshots, so that the readers of both can use it.
+// Begin reading at History.
 package keyset
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/gob"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -18,24 +21,60 @@ type Key struct {
 	Value    []byte // a secret
 	Created  int64  // the revision that created it
 	Modified int64  // the revision of its last write
+	Version  int64  // how often it was written since it was created
 	Leased   bool
 }
 
-// Request asks the verb snapshot-keys to Write the keys below a prefix to a file, sorted by name.
-type Request struct {
-	Snapshot string
-	Checked  bool // its checksum and its pages need no check
-	Prefix   []byte
-	Revision int64 // zero for the last
-	To       string
+// Pair is a key in two states. It has no name in a state that lacks it.
+type Pair struct{ Left, Right Key }
+
+// Join yields a pair for each name in two sequences that are sorted by name.
+func Join(left, right iter.Seq2[Key, error]) iter.Seq2[Pair, error] {
+	return Stream(func(yield func(Pair) bool) error {
+		nextRight, stop := iter.Pull2(right)
+		defer stop()
+		r, err, hasRight := nextRight()
+		for l, leftErr := range left {
+			if leftErr != nil {
+				return leftErr
+			}
+			for ; hasRight && err == nil && bytes.Compare(r.Name, l.Name) < 0; r, err, hasRight = nextRight() {
+				if !yield(Pair{Right: r}) {
+					return nil
+				}
+			}
+			if err != nil {
+				return err
+			}
+			pair := Pair{Left: l}
+			if hasRight && bytes.Equal(r.Name, l.Name) {
+				pair.Right = r
+				r, err, hasRight = nextRight()
+			}
+			if !yield(pair) {
+				return nil
+			}
+		}
+		for ; hasRight && err == nil; r, err, hasRight = nextRight() {
+			if !yield(Pair{Right: r}) {
+				return nil
+			}
+		}
+		return err
+	})
 }
 
-// Answer is the answer to a Request.
-type Answer struct {
-	Revision  int64      // whose keys were written
-	Keys      int        // how many
-	Deletions []Deletion // in the snapshot's whole history
-	Sum       string     // of the snapshot, unless it was Checked
+// CreateScratch returns a file without a name, which no crash can leave behind.
+func CreateScratch() (*os.File, error) {
+	dir := cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") // /tmp is often in memory
+	f, err := os.CreateTemp(dir, ".etcdplay-keys-")
+	if err != nil {
+		return nil, fmt.Errorf("cannot create a temporary file: %w. Set TMPDIR to a directory that you can write to", err)
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
 }
 
 // Write writes records to a file that only its owner can read. They are on disk when it returns nil.

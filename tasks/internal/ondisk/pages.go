@@ -11,6 +11,7 @@ import (
 // Tree is the state of a bbolt database after a commit. It is read without the lock.
 type Tree struct {
 	Commit uint64 // the ID of the transaction
+	Size   int64  // the bytes up to the end of its last page
 
 	file              io.ReaderAt
 	order             binary.ByteOrder // of the machine that wrote it
@@ -20,6 +21,9 @@ type Tree struct {
 
 // ErrMoved is the error of a page that does not have what the page above it says.
 var ErrMoved = errors.New("the database changed while it was read")
+
+// ErrNoBucket is the error for a bucket that the database does not have.
+var ErrNoBucket = errors.New("the bucket is missing")
 
 // Layout of a bbolt file (go.etcd.io/bbolt/internal/common): the header of a page has its ID,
 // flags, number of elements, and number of pages that follow it.
@@ -31,6 +35,11 @@ const (
 	leafPage   = 0x02
 	maxDepth   = 32 // damaged pages can refer to each other in a circle
 )
+
+// HasMagic reports whether a file that begins with these bytes is a database.
+func HasMagic(head []byte) bool {
+	return len(head) >= header+4 && binary.NativeEndian.Uint32(head[header:]) == Magic
+}
 
 // OpenTree reads both meta pages and returns the state of the newer one. largest limits the bytes of a page
 // with those that follow it.
@@ -57,6 +66,7 @@ func OpenTree(file io.ReaderAt, largest int64) (Tree, error) {
 		sum.Write(meta[:56])
 		if id := t.order.Uint64(meta[48:]); t.order.Uint64(meta[56:]) == sum.Sum64() && id >= t.Commit {
 			t.Commit, t.root = id, t.order.Uint64(meta[16:])
+			t.Size = int64(t.order.Uint64(meta[40:])) * t.pageSize
 		}
 	}
 	if t.root == 0 {
@@ -68,7 +78,8 @@ func OpenTree(file io.ReaderAt, largest int64) (Tree, error) {
 // ReadBuckets returns the buckets of a database of etcd by their names, for Visit.
 func (t Tree) ReadBuckets() (map[string][]byte, error) {
 	all := map[string][]byte{}
-	_, err := t.visitPage(t.root, 0, func(name, bucket []byte) bool { all[string(name)] = bucket; return true })
+	w := t.beginWalk(false, func(name, bucket []byte, _ int64) bool { all[string(name)] = bucket; return true })
+	_, err := w.visitPage(t.root, 0)
 	if err == nil && (all["key"] == nil || all["meta"] == nil) {
 		err = ErrMoved
 	}
@@ -76,56 +87,103 @@ func (t Tree) ReadBuckets() (map[string][]byte, error) {
 }
 
 // Visit calls visit for the keys of a bucket, from the last to the first, until it returns false.
-func (t Tree) Visit(bucket []byte, visit func(key, value []byte) bool) (err error) {
+func (t Tree) Visit(bucket []byte, visit func(key, value []byte) bool) error {
+	return t.beginWalk(false, func(key, value []byte, _ int64) bool { return visit(key, value) }).visitBucket(bucket, 0)
+}
+
+// Scan calls visit for the keys of the bucket with this name, from the first to the last, until it returns false.
+// at is the offset of the value in the file. The error is ErrNoBucket if the database has no such bucket.
+func (t Tree) Scan(name string, visit func(key, value []byte, at int64) bool) error {
+	var bucket []byte
+	var bucketAt int64
+	find := t.beginWalk(true, func(key, value []byte, at int64) bool {
+		if string(key) == name {
+			bucket, bucketAt = value, at
+		}
+		return bucket == nil
+	})
+	if _, err := find.visitPage(t.root, 0); err != nil {
+		return err
+	}
+	if bucket == nil {
+		return ErrNoBucket
+	}
+	return t.beginWalk(true, visit).visitBucket(bucket, bucketAt)
+}
+
+// walk visits the elements below one page.
+type walk struct {
+	Tree
+	isForward bool
+	visit     func(key, value []byte, at int64) bool
+	unread    int64 // bytes; an intact tree has no page twice, so a walk that needs more has met a circle
+}
+
+func (t Tree) beginWalk(isForward bool, visit func(key, value []byte, at int64) bool) *walk {
+	return &walk{Tree: t, isForward: isForward, visit: visit, unread: t.Size}
+}
+
+// visitBucket takes the value that describes a bucket, and its offset in the file.
+func (w *walk) visitBucket(bucket []byte, at int64) (err error) {
 	switch {
 	case len(bucket) < header:
 		return ErrMoved
-	case t.order.Uint64(bucket) == 0: // a small bucket has its only page here
-		_, err = t.visitElements(bucket[header:], 0, visit)
+	case w.order.Uint64(bucket) == 0: // a small bucket has its only page here
+		_, err = w.visitElements(bucket[header:], at+header, 0)
 	default:
-		_, err = t.visitPage(t.order.Uint64(bucket), 0, visit)
+		_, err = w.visitPage(w.order.Uint64(bucket), 0)
 	}
 	return err
 }
 
-func (t Tree) visitPage(id uint64, depth int, visit func(key, value []byte) bool) (more bool, err error) {
+func (w *walk) visitPage(id uint64, depth int) (more bool, err error) {
+	if id < 2 || id > 1<<40 || depth > maxDepth {
+		return false, ErrMoved
+	}
 	var page []byte
-	for size := t.pageSize; size > int64(len(page)); size = t.pageSize * (1 + int64(t.order.Uint32(page[12:]))) {
-		if id < 2 || id > 1<<40 || depth > maxDepth || size > t.largest {
+	at := int64(id) * w.pageSize
+	for size := w.pageSize; size > int64(len(page)); size = w.pageSize * (1 + int64(w.order.Uint32(page[12:]))) {
+		if size > min(w.largest, w.unread) {
 			return false, ErrMoved
 		}
 		page = make([]byte, size)
-		switch _, err := t.file.ReadAt(page, int64(id)*t.pageSize); {
-		case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), err == nil && t.order.Uint64(page) != id:
+		switch _, err := w.file.ReadAt(page, at); {
+		case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), err == nil && w.order.Uint64(page) != id:
 			return false, ErrMoved
 		case err != nil:
 			return false, err
 		}
 	}
-	return t.visitElements(page, depth, visit)
+	w.unread -= int64(len(page))
+	return w.visitElements(page, at, depth)
 }
 
-func (t Tree) visitElements(page []byte, depth int, visit func(key, value []byte) bool) (more bool, err error) {
+func (w *walk) visitElements(page []byte, at int64, depth int) (more bool, err error) {
 	if len(page) < header {
 		return false, ErrMoved
 	}
-	kind, count := t.order.Uint16(page[8:]), int(t.order.Uint16(page[10:]))
+	kind, count := w.order.Uint16(page[8:]), int(w.order.Uint16(page[10:]))
 	if (1+count)*header > len(page) || (kind != leafPage && kind != branchPage) {
 		return false, ErrMoved
 	}
-	for more = true; more && count > 0; count-- {
-		e := page[count*header:]
+	more = true
+	for i := 0; more && i < count; i++ {
+		offset := (count - i) * header
+		if w.isForward {
+			offset = (1 + i) * header
+		}
+		e := page[offset:]
 		if kind == branchPage {
-			more, err = t.visitPage(t.order.Uint64(e[8:]), depth+1, visit)
+			more, err = w.visitPage(w.order.Uint64(e[8:]), depth+1)
 			continue
 		}
-		key := uint64(t.order.Uint32(e[4:]))
-		value := key + uint64(t.order.Uint32(e[8:]))
-		end := value + uint64(t.order.Uint32(e[12:]))
+		key := uint64(w.order.Uint32(e[4:]))
+		value := key + uint64(w.order.Uint32(e[8:]))
+		end := value + uint64(w.order.Uint32(e[12:]))
 		if end > uint64(len(e)) {
 			return false, ErrMoved
 		}
-		more = visit(e[key:value], e[value:end])
+		more = w.visit(e[key:value], e[value:end], at+int64(offset)+int64(value))
 	}
 	return more, err
 }

@@ -65,7 +65,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 		ui.PrintPlan(&shown, words.title, plan.Outlook, op.Sources)
 	}
 	if err != nil {
-		return err
+		return markChoice(op, err)
 	}
 	if plan.File != nil {
 		ui.printHash(plan.File)

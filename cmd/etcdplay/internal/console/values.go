@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,7 +26,15 @@ func (ui *Console) PlayTyped(req operation.Request, out PlanOutput) error {
 			return ui.askValues(m)
 		}
 	}
-	return ui.PlayTo(req, out)
+	err := ui.PlayTo(req, out)
+	open, isChoice := errors.AsType[openChoice](err)
+	if !isChoice || !ui.CanAsk() || req.Yes || ui.JSON {
+		return err
+	}
+	if req.Vars, err = ui.askChoice(open); err != nil {
+		return err
+	}
+	return ui.PlayTyped(req, out)
 }
 
 func listHosts(m *operation.Missing) string {

@@ -6,7 +6,6 @@ package dbfile
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -78,15 +77,10 @@ func detectFormat(f *os.File, name string, size int64) (hashed bool, err error) 
 		return false, Refuse(CodeFormat, "%s is empty", name)
 	}
 	hashed = size%Sector == SumSize
-	if !hashed && !hasMagic(head) {
+	if !hashed && !ondisk.HasMagic(head) {
 		return false, Refuse(CodeFormat, "%s is not an etcd snapshot: it does not begin with a database header", name)
 	}
 	return hashed, nil
-}
-
-// hasMagic reports whether one of the first pages is a meta page of bolt.
-func hasMagic(head []byte) bool {
-	return len(head) >= 20 && binary.NativeEndian.Uint32(head[16:]) == ondisk.Magic
 }
 
 // ComputeSums reads the file once. It returns the SHA-256 of the whole file and of its

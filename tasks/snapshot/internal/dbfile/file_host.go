@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -100,7 +101,7 @@ func (c *Contents) readKeys(tx *bbolt.Tx) error {
 			present.remove(key)
 		} else if len(key) > 0 { // a raised revision has an entry without one
 			present.Add(key)
-			c.Kubernetes = c.Kubernetes || isOfKubernetes(key, FieldOf(entry, valueField))
+			c.Kubernetes = c.Kubernetes || keyset.IsOfKubernetes(key, FieldOf(entry, valueField))
 		}
 	})
 	c.Hash, c.Revision, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), max(revision, LeastRevision(tx)), int64(len(present))
@@ -191,32 +192,9 @@ func KeysIn(tx *bbolt.Tx, bucket string) (keys []string) {
 	return keys
 }
 
-// isOfKubernetes reports whether Kubernetes has written a key. Under another --etcd-prefix than /registry, the values
-// show it: API servers begin those of built-in resources with "k8s\x00", and encrypted ones with "k8s:enc:".
-func isOfKubernetes(key, value []byte) bool {
-	return bytes.HasPrefix(key, []byte("/registry/")) || bytes.HasPrefix(value, []byte("k8s\x00")) || bytes.HasPrefix(value, []byte("k8s:enc:"))
-}
-
 // The fields of an mvccpb.KeyValue.
 const KeyField, valueField = 1, 5
 
 // FieldOf returns a field of bytes in an mvccpb.KeyValue; nil if it has none. It copies nothing, since a
 // database may have several GiB of them.
-func FieldOf(entry []byte, field protowire.Number) []byte {
-	for len(entry) > 0 {
-		number, kind, n := protowire.ConsumeTag(entry)
-		if n < 0 {
-			return nil
-		}
-		if number == field && kind == protowire.BytesType {
-			content, _ := protowire.ConsumeBytes(entry[n:]) // nil if it is truncated
-			return content
-		}
-		size := protowire.ConsumeFieldValue(number, kind, entry[n:])
-		if size < 0 {
-			return nil
-		}
-		entry = entry[n+size:]
-	}
-	return nil
-}
+func FieldOf(entry []byte, field protowire.Number) []byte { return keyset.FindField(entry, field) }

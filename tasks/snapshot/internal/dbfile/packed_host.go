@@ -3,22 +3,15 @@
 package dbfile
 
 import (
-	"archive/tar"
-	"archive/zip"
 	"bufio"
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
-	"strings"
 
-	"github.com/klauspost/compress/zstd"
-
+	"github.com/etcdplay/etcdplay/tasks/internal/packing"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -78,27 +71,11 @@ func Open(ctx context.Context, root onhost.Root, path, temp string) (p Snapshot,
 	if err := os.Remove(out.Name()); err != nil {
 		return p, err
 	}
-	u := unpacker{ctx: ctx, out: out}
-	err = u.unpack(f, info.Size())
-	p.Size = u.size
-	return p, u.explain(err, path, temp)
-}
-
-// packingOf names the format that begins with these bytes; "" if it is none that can be unpacked.
-func packingOf(head []byte) string {
-	switch {
-	case hasMagic(head):
-		return ""
-	case bytes.HasPrefix(head, []byte("PK")):
-		return "zip"
-	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
-		return "gzip"
-	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		return "zstd"
-	case len(head) > 262 && string(head[257:262]) == "ustar":
-		return "tar"
+	p.Size, err = packing.Unpack(ctx, out, f, path)
+	if errors.Is(err, packing.ErrFormat) {
+		return p, Refuse(CodeFormat, "%v", err)
 	}
-	return ""
+	return p, err
 }
 
 // IsPacked reports whether a file of this machine is an archive, or compressed.
@@ -109,123 +86,6 @@ func IsPacked(file string) bool {
 	}
 	defer f.Close() // nothing was written
 	head, _ := bufio.NewReader(f).Peek(Sector)
-	return packingOf(head) != ""
+	return packing.Find(head) != ""
 }
 
-// unpacker writes the first database that it finds to out, and notes the names of all.
-type unpacker struct {
-	ctx   context.Context
-	out   *os.File
-	size  int64
-	found []string
-}
-
-func (u *unpacker) unpack(f *os.File, size int64) error {
-	in := bufio.NewReader(io.NewSectionReader(f, 0, size))
-	head, _ := in.Peek(Sector) // a shorter file has fewer
-	switch packingOf(head) {
-	case "zip":
-		return u.readZip(f, size)
-	case "gzip":
-		z, err := gzip.NewReader(in)
-		if err != nil {
-			return err
-		}
-		return u.readStream(z)
-	case "zstd":
-		z, err := zstd.NewReader(in)
-		if err != nil {
-			return err
-		}
-		defer z.Close()
-		return u.readStream(z)
-	}
-	return u.readStream(in)
-}
-
-func (u *unpacker) readZip(f *os.File, size int64) error {
-	archive, err := zip.NewReader(f, size)
-	if err != nil && !errors.Is(err, zip.ErrInsecurePath) { // no name is used as a path
-		return err
-	}
-	for _, entry := range archive.File {
-		r, err := entry.Open()
-		if err == nil {
-			err = errors.Join(u.take(entry.Name, r), r.Close())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readStream reads a snapshot, or a tar archive.
-func (u *unpacker) readStream(r io.Reader) error {
-	in := bufio.NewReader(r)
-	head, err := in.Peek(Sector)
-	if err != nil && err != io.EOF {
-		return err
-	}
-	if packingOf(head) != "tar" {
-		return u.take("", in)
-	}
-	for archive := tar.NewReader(in); ; {
-		entry, err := archive.Next()
-		if err == io.EOF {
-			_, err := io.Copy(io.Discard, in) // the checksum of the compression is at the end
-			return err
-		}
-		if err == nil || errors.Is(err, tar.ErrInsecurePath) {
-			err = u.take(entry.Name, archive)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// take reads one file, if it is a database. Archives also have others, such as the state of RKE.
-func (u *unpacker) take(name string, r io.Reader) error {
-	in := bufio.NewReader(r)
-	head, err := in.Peek(Sector)
-	if err != nil && err != io.EOF {
-		return err
-	}
-	if !hasMagic(head) {
-		return nil
-	}
-	if u.found = append(u.found, name); len(u.found) > 1 {
-		return nil
-	}
-	for u.ctx.Err() == nil {
-		n, err := io.CopyN(u.out, in, 16<<20)
-		u.size += n
-		if err == io.EOF {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-	return u.ctx.Err()
-}
-
-// explain returns why the file at path gave no snapshot; nil if it gave one. err is that of unpack.
-func (u *unpacker) explain(err error, path, temp string) error {
-	var disk *fs.PathError
-	switch {
-	case u.ctx.Err() != nil:
-		return u.ctx.Err()
-	case errors.As(err, &disk) && disk.Op == "write":
-		return fmt.Errorf("cannot unpack %s in %s: %w. Free up space there, or unpack it elsewhere", path, temp, disk.Err)
-	case disk != nil:
-		return err
-	case err != nil:
-		return Refuse(CodeFormat, "%s cannot be unpacked, because it is truncated or damaged (%v). Copy it again, or use another snapshot", path, err)
-	case len(u.found) == 0:
-		return Refuse(CodeFormat, "%s is an archive or compressed, but contains no etcd snapshot", path)
-	case len(u.found) > 1:
-		return Refuse(CodeFormat, "%s has %d snapshots in it: %s. Unpack the one that you want, and pass its path", path, len(u.found), strings.Join(u.found, ", "))
-	}
-	return nil
-}

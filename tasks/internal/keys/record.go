@@ -1,0 +1,85 @@
+package keys
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+)
+
+// locateRecord returns the file in the run's directory that names the keys that the run has written. Each line is
+// created or replaced, the revision of the write, and the name in quotes with Go's escapes, as etcdctl txn reads it.
+func locateRecord(l engine.Look) string {
+	return filepath.Join(l.StateDir, "runs", l.RunID, "restored-keys.txt")
+}
+
+func openRecord(l engine.Look) (*os.File, error) {
+	if err := os.MkdirAll(filepath.Dir(locateRecord(l)), 0o700); err != nil {
+		return nil, err
+	}
+	return os.OpenFile(locateRecord(l), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+}
+
+// How a key was written, as the record says it.
+const (
+	created  = "created"
+	replaced = "replaced"
+)
+
+// written is an entry whose value the cluster has since a revision.
+type written struct {
+	entry
+	revision int64
+}
+
+func appendRecord(f *os.File, batch []written) error {
+	var lines strings.Builder
+	for _, w := range batch {
+		how := created
+		if w.State == differing {
+			how = replaced
+		}
+		fmt.Fprintln(&lines, how, w.revision, strconv.QuoteToASCII(string(w.Name)))
+	}
+	_, err := f.WriteString(lines.String())
+	return err
+}
+
+// deleteCreated is the shell command that deletes the created keys in a record, unless they were written again since.
+const deleteCreated = `sed -n 's/^created //p' %s | while read -r r k; do printf 'mod(%%s) = "%%s"\n\ndel -- %%s\n\n\n' "$k" "$r" "$k" | etcdctl txn; done`
+
+// adviseUndo says how to undo what the run has written below a prefix; "" if it has written nothing.
+func adviseUndo(l engine.Look, prefix string) string {
+	f, err := os.Open(locateRecord(l))
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	first := map[string]int64{} // the lowest revision for created and for replaced
+	for lines := bufio.NewReader(f); ; {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			break
+		}
+		var how string
+		var revision int64
+		if _, err := fmt.Sscan(line, &how, &revision); err == nil {
+			first[how] = min(revision, cmp.Or(first[how], revision))
+		}
+	}
+	var steps []string
+	if revision, ok := first[replaced]; ok {
+		steps = append(steps, "To get the replaced values back, until the next compaction: "+
+			advice.Run("restore-keys", "prefix="+prefix, fmt.Sprint("from=", revision-1), "overwrite=true"))
+	}
+	if _, ok := first[created]; ok {
+		steps = append(steps, "To delete the created keys again, except those that were changed since:\n"+fmt.Sprintf(deleteCreated, advice.Shell(locateRecord(l))))
+	}
+	return strings.Join(steps, "\n")
+}

@@ -1,0 +1,210 @@
+package keysource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+)
+
+// etcd has two ways to give out its history. A watch makes the member read all revisions since the watch's first,
+// again and again, and no write passes meanwhile. A snapshot delays no write, and has every revision. So a watch is
+// only for a user without the role root, which a snapshot needs.
+
+// watchedRevisions is how far back such a watch begins.
+const watchedRevisions = 10000
+
+const (
+	watchTimeout    = 5 * time.Minute
+	snapshotTimeout = 2 * time.Hour
+	// snapshotPatience is how long a member may send nothing of a snapshot.
+	snapshotPatience = time.Minute
+)
+
+// ReadPast returns the history of the live cluster, as it was at the first call. notes say what it lacks.
+func (o *Opener) ReadPast(ctx context.Context) (h *keyset.History, notes []string, err error) {
+	if o.past != nil {
+		return o.past, o.pastNotes, nil
+	}
+	live, err := o.Cluster(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	o.Look.Say("reading %s", historyTitle)
+	h, err = o.readPastFromSnapshot(ctx, live)
+	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		for err = ErrNotInHistory; errors.Is(err, ErrNotInHistory); { // a compaction meanwhile leaves a shorter history
+			h, notes, err = o.readPastFromWatch(ctx, live)
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	o.past, o.pastNotes = h, notes
+	return h, notes, nil
+}
+
+func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (*keyset.History, error) {
+	f, err := keyset.CreateScratch()
+	if err != nil {
+		return nil, err
+	}
+	o.keep(f)
+	// After this linearizable read, the session's member has all earlier writes.
+	if _, err := live.ReadRevision(ctx); err != nil {
+		return nil, err
+	}
+	var unwritten error
+	err = live.Send(ctx, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		err := receiveSnapshot(live.AddLogin(ctx, cc), cc, f, o.Look.Progress)
+		if errors.As(err, new(*os.PathError)) { // another member would not help
+			unwritten = fmt.Errorf("cannot keep a snapshot of the cluster to read its history: %w. Free up space there, or set TMPDIR to another directory", err)
+			return nil
+		}
+		return err
+	})
+	if err = errors.Join(err, unwritten); err != nil {
+		return nil, err
+	}
+	db, err := o.readDatabase(ctx, f, "the snapshot that the cluster has sent")
+	return db.history, err
+}
+
+// receiveSnapshot replaces the content of a file by a member's snapshot.
+func receiveSnapshot(ctx context.Context, cc *grpc.ClientConn, f *os.File, progress func(done, total int64)) error {
+	if err := f.Truncate(0); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(snapshotPatience, cancel)
+	defer silence.Stop()
+	stream, err := pb.NewMaintenanceClient(cc).Snapshot(ctx, &pb.SnapshotRequest{})
+	if err != nil {
+		return err
+	}
+	for size := int64(0); ; {
+		part, err := stream.Recv()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		silence.Reset(snapshotPatience)
+		if _, err := f.WriteAt(part.Blob, size); err != nil {
+			return err
+		}
+		size += int64(len(part.Blob))
+		progress(size, size+int64(part.RemainingBytes))
+	}
+}
+
+func (o *Opener) readPastFromWatch(ctx context.Context, live *Cluster) (h *keyset.History, notes []string, err error) {
+	oldest, newest, err := live.FindRevisions(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	since := max(oldest, newest-watchedRevisions)
+	if since > oldest {
+		notes = append(notes, fmt.Sprintf("revisions %d to %d were not searched: without the role root, the history is read by a watch, "+
+			"which would stall writes if it began earlier. You can still name one of those revisions as the source", oldest, since))
+	}
+	values, err := keyset.CreateScratch()
+	if err != nil {
+		return nil, nil, err
+	}
+	o.keep(values)
+	if h, err = o.beginHistory(values); err != nil {
+		return nil, nil, err
+	}
+	var size int64
+	add := func(k keyset.Key, isDeleted bool) error {
+		facts := keyset.Facts{Revision: k.Modified, Created: k.Created, Version: k.Version, Size: int64(len(k.Value)), At: size, Leased: k.Leased, Deleted: isDeleted}
+		size += facts.Size
+		_, err := values.Write(k.Value)
+		return errors.Join(err, h.Add(keyset.Row{Name: k.Name, Facts: facts}))
+	}
+	for k, err := range live.ReadKeys(ctx, since) {
+		if err == nil {
+			err = add(k, false)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	seen := since
+	var unwritten error
+	err = live.Send(ctx, watchTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		return live.replayEvents(ctx, cc, seen, newest, func(e *mvccpb.Event) {
+			seen = e.Kv.ModRevision
+			if unwritten == nil && o.Pattern.Matches(e.Kv.Key) {
+				unwritten = add(convertKey(e.Kv), e.Type == mvccpb.Event_DELETE)
+			}
+		})
+	})
+	if errors.Is(err, rpctypes.ErrCompacted) {
+		return nil, nil, ErrNotInHistory
+	}
+	return h, notes, errors.Join(err, unwritten, h.Finish(since, newest))
+}
+
+func (o *Opener) beginHistory(values io.ReaderAt) (*keyset.History, error) {
+	h, err := keyset.NewHistory(o.Pattern, values)
+	if err == nil {
+		o.closers = append(o.closers, h.Close)
+	}
+	return h, err
+}
+
+// etcd does not say when a watch has caught up: older releases answer a request for progress too early.
+// It sends old events every 100 ms, and creates no watch while it collects them. So all have arrived when
+// several watches in a row were created, that far apart, without an event between them.
+const (
+	replayPause = 100 * time.Millisecond
+	quietRounds = 8
+)
+
+// replayEvents gives the events after one revision to visit, at least up to another.
+func (c *Cluster) replayEvents(ctx context.Context, cc *grpc.ClientConn, after, until int64, visit func(*mvccpb.Event)) error {
+	stream, err := pb.NewWatchClient(cc).Watch(c.AddLogin(ctx, cc), grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if err != nil {
+		return err
+	}
+	key, end := c.findRange()
+	watch := func(from int64) { // Recv reports why a stream has failed
+		_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: from}}})
+	}
+	watch(after + 1)
+	for quiet := 0; quiet < quietRounds && after < until; {
+		answer, err := stream.Recv()
+		switch {
+		case err != nil:
+			return err
+		case answer.CompactRevision != 0:
+			return rpctypes.ErrGRPCCompacted
+		case answer.Canceled:
+			return fmt.Errorf("etcd cancelled the watch on its history: %s", answer.CancelReason)
+		case answer.Created:
+			quiet++
+			engine.Sleep(ctx, replayPause)
+			watch(math.MaxInt64) // which never gets an event
+		}
+		for _, e := range answer.Events {
+			visit(e)
+			quiet, after = 0, e.Kv.ModRevision
+		}
+	}
+	return nil
+}

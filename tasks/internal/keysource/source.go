@@ -1,0 +1,163 @@
+// Package keysource reads keys from wherever they are: the live cluster, its history, a backup, a snapshot or a data
+// directory. It changes nothing, and leaves no data behind. It must not know what is done with the keys.
+// Begin reading at Opener.Open.
+package keysource
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"os"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+)
+
+// historyTitle is the title of the revisions that the live cluster has not compacted yet.
+const historyTitle = "the cluster's history"
+
+// Opener opens sources for the keys that a pattern selects. It is for one goroutine, and must be closed.
+type Opener struct {
+	Look    engine.Look // a File needs only Say and Progress
+	Pattern keyset.Pattern
+
+	live      *Cluster
+	past      *keyset.History // of live
+	pastNotes []string
+	closers   []func()
+}
+
+// Source is one state of the keys. It can be read until its Opener is closed.
+type Source struct {
+	Name     Name   // a backup has its own name here, however it was chosen
+	Title    string // for a sentence, such as: revision 7 of backup NAME, taken 2026-12-24T02:15:00Z
+	Revision int64  // of the state; for deletions, the one before the first
+	Notes    []string
+
+	Backup  *backup.Backup // nil for another Kind
+	Members []Member       // of the cluster that has written a file
+	Sum     string         // the checksum at the end of a snapshot, hex; "" for the database of a data directory
+
+	opener    *Opener
+	history   *keyset.History // nil if the keys are read from the live cluster
+	deletions []keyset.Deletion
+}
+
+// Close frees the temporary files of all sources.
+func (o *Opener) Close() {
+	for _, release := range o.closers {
+		release()
+	}
+	o.closers = nil
+}
+
+func (o *Opener) keep(f *os.File) {
+	o.closers = append(o.closers, func() { _ = f.Close() }) // nothing that was written is kept
+}
+
+// Cluster returns the live cluster.
+func (o *Opener) Cluster(ctx context.Context) (*Cluster, error) {
+	if o.live == nil {
+		session, err := etcd.OpenSession(ctx, o.Look)
+		if err != nil {
+			return nil, err
+		}
+		o.live = &Cluster{Session: session, Pattern: o.Pattern}
+	}
+	return o.live, nil
+}
+
+// Open opens a source. An error wraps ErrNotInHistory if the live cluster does not have the revision or the deletion.
+func (o *Opener) Open(ctx context.Context, n Name) (s *Source, err error) {
+	s = &Source{Name: n, opener: o}
+	switch n.Kind {
+	case Live:
+		err = s.openLive(ctx)
+	case OneDeletion, AllDeletions:
+		err = s.openDeletions(ctx)
+	case Backup:
+		err = s.openBackup(ctx)
+	case File:
+		err = s.openFile(ctx)
+	case HostFile:
+		err = s.openHostFile(ctx)
+	}
+	return s, err
+}
+
+func (s *Source) openLive(ctx context.Context) error {
+	live, err := s.opener.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Name.Revision == 0 {
+		s.Revision, err = live.ReadRevision(ctx)
+		s.Title = fmt.Sprintf("revision %d of the live cluster", s.Revision)
+		return err
+	}
+	s.Revision, s.Title = s.Name.Revision, fmt.Sprintf("revision %d of %s", s.Name.Revision, historyTitle)
+	oldest, newest, err := live.FindRevisions(ctx)
+	if err == nil && (s.Revision < oldest || s.Revision > newest) {
+		err = fmt.Errorf("%s has revisions %d to %d, but not %d. For a compacted revision, use a backup; %s lists them",
+			historyTitle, oldest, newest, s.Revision, advice.Inline("backups"))
+		return engine.Tag(err, ErrNotInHistory)
+	}
+	return err
+}
+
+func (s *Source) openDeletions(ctx context.Context) (err error) {
+	if s.history, s.Notes, err = s.opener.ReadPast(ctx); err != nil {
+		return err
+	}
+	if s.deletions, err = s.history.ListDeletions(ctx); err != nil {
+		return err
+	}
+	wanted := "no deletion"
+	if s.Name.Kind == OneDeletion {
+		wanted = fmt.Sprintf("no deletion at revision %d", s.Name.Revision)
+		s.deletions = slices.DeleteFunc(s.deletions, func(d keyset.Deletion) bool { return !d.Has(s.Name.Revision) })
+	}
+	if len(s.deletions) == 0 {
+		err := fmt.Errorf("%s has revisions %d to %d, and %s below %s. %s lists the deletions. After a compaction, use a backup",
+			historyTitle, s.history.Oldest, s.history.Newest, wanted, s.opener.Pattern, advice.Inline("keys", "deleted", s.opener.Pattern.String()))
+		return engine.Tag(err, ErrNotInHistory)
+	}
+	span := s.deletions[0]
+	for _, d := range s.deletions {
+		span.First, span.Last = min(span.First, d.First), max(span.Last, d.Last)
+	}
+	s.Revision, s.Title = span.First-1, fmt.Sprintf("the %s %s of %s", s.Name.Text, span.When(), historyTitle)
+	return nil
+}
+
+// Keys yields the keys, sorted by name.
+func (s *Source) Keys(ctx context.Context) iter.Seq2[keyset.Key, error] {
+	switch {
+	case s.deletions != nil:
+		return s.history.DeletedKeys(ctx, s.deletions...)
+	case s.history != nil:
+		return s.history.Keys(ctx)
+	}
+	return s.opener.live.ReadKeys(ctx, s.Revision)
+}
+
+// History returns all revisions that the source has, up to its own. notes say what it lacks.
+func (s *Source) History(ctx context.Context) (h *keyset.History, notes []string, err error) {
+	switch {
+	case s.deletions != nil:
+		return nil, nil, fmt.Errorf("%s has only keys, and no history. Use a revision, a backup or a file", s.Name)
+	case s.history != nil:
+		return s.history, nil, nil
+	}
+	if h, notes, err = s.opener.ReadPast(ctx); err != nil || s.Name.Revision == 0 {
+		return h, notes, err
+	}
+	if s.Revision < h.Oldest {
+		return nil, nil, fmt.Errorf("the history can be read only from revision %d on, so not up to %d", h.Oldest, s.Revision)
+	}
+	return h.Until(s.Revision), notes, nil
+}
