@@ -155,6 +155,11 @@ func (w *planWalk) failObservation(t *engine.Task, e *Entry, err error) error {
 
 // stopUnobserved stops the plan at an entry whose state cannot be read.
 func (w *planWalk) stopUnobserved(t *engine.Task, e *Entry, err error) error {
+	if choice, isChoice := errors.AsType[*engine.ChoiceError](err); isChoice { // the playbook has no mistake, so its source would not help
+		finding := evaluate.TaskFinding(t, outcome.CodeTask, "A choice is needed", engine.Capitalize(choice.Error()), e.Address, nil)
+		finding.Subject = nil
+		return w.stopPlan(err, finding)
+	}
 	switch {
 	case e.Host == evaluate.Localhost && errors.Is(err, conn.ErrUnreachable): // it is what the task connects to, such as a storage
 		return w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeUnreachable, "Unreachable", evaluate.Sentence(err.Error()), e.Address, nil))

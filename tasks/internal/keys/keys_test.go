@@ -168,12 +168,13 @@ func TestValuesStayUntilTheRunEnds(t *testing.T) {
 	}
 }
 
-func TestRestore(t *testing.T) {
+// startCluster returns a cluster of one member, and a client. A quota of zero is the default.
+func startCluster(t *testing.T, quota int64) (engine.Look, *clientv3.Client) {
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
 	ctx, must := t.Context(), checkOn(t)
-	box, err := sandbox.Up(ctx, sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 1})
+	box, err := sandbox.Up(ctx, sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 1, Quota: quota})
 	must(nil, err)
 	t.Cleanup(func() { must(nil, box.Down(context.Background(), false)) })
 	l := engine.Look{
@@ -185,7 +186,33 @@ func TestRestore(t *testing.T) {
 	}
 	c, err := clientv3.NewFromURLs(l.Cluster.Endpoints)
 	must(nil, err)
-	defer c.Close()
+	t.Cleanup(func() { c.Close() })
+	return l, c
+}
+
+// TestStopsBeforeTheQuota lets clients use up the room that the plan has seen.
+func TestStopsBeforeTheQuota(t *testing.T) {
+	l, c := startCluster(t, 8000000)
+	ctx, must, value := t.Context(), checkOn(t), strings.Repeat("x", 60000)
+	for i := range 50 {
+		must(c.Put(ctx, fmt.Sprint("lost/", i), value))
+	}
+	must(c.Delete(ctx, "lost/", clientv3.WithPrefix()))
+	found, err := observeCompare(ctx, l, compareArgs{Prefix: "lost/"})
+	must(nil, err)
+	for i := range 40 {
+		must(c.Put(ctx, fmt.Sprint("other/", i), value))
+	}
+	got, err := applyRestore(ctx, engine.Hands{Look: l}, restoreArgs{Comparison: found.ID}, restoreState{})
+	if !errors.Is(err, errNoRoom) || got.Restored == 0 {
+		t.Errorf("got %+v, %v; want a stop after some keys", got, err)
+	}
+	must(c.Put(ctx, "client", "still writes"))
+}
+
+func TestRestore(t *testing.T) {
+	l, c := startCluster(t, 0)
+	ctx, must := t.Context(), checkOn(t)
 	read := func(prefix string) *clientv3.GetResponse {
 		found, err := c.Get(ctx, prefix, clientv3.WithPrefix())
 		must(nil, err)

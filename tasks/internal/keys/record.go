@@ -51,8 +51,23 @@ func appendRecord(f *os.File, batch []written) error {
 	return err
 }
 
-// deleteCreated is the shell command that deletes the created keys in a record, unless they were written again since.
-const deleteCreated = `sed -n 's/^created //p' %s | while read -r r k; do printf 'mod(%%s) = "%%s"\n\ndel -- %%s\n\n\n' "$k" "$r" "$k" | etcdctl txn; done`
+// undoScript is stored beside the record.
+const undoScript = `#!/bin/sh
+# Deletes the keys that this run has created, unless they were written again since. It prints SUCCESS for each key that
+# it deletes, and FAILURE for each that stays. The arguments are flags for etcdctl, such as --endpoints and --cacert.
+sed -n 's/^created //p' "$(dirname "$0")/restored-keys.txt" | while read -r revision key; do
+	result=$(printf 'mod(%s) = "%s"\n\ndel -- %s\n\n\n' "$key" "$revision" "$key" | etcdctl "$@" txn) || exit
+	printf '%s %s\n' "$(echo "$result" | head -n 1)" "$key"
+done
+`
+
+func locateUndoScript(l engine.Look) string {
+	return filepath.Join(filepath.Dir(locateRecord(l)), "delete-restored-keys.sh")
+}
+
+func writeUndoScript(l engine.Look) error {
+	return os.WriteFile(locateUndoScript(l), []byte(undoScript), 0o600)
+}
 
 // adviseUndo says how to undo what the run has written below a prefix; "" if it has written nothing.
 func adviseUndo(l engine.Look, prefix string) string {
@@ -79,7 +94,7 @@ func adviseUndo(l engine.Look, prefix string) string {
 			advice.Run("restore-keys", "prefix="+prefix, fmt.Sprint("from=", revision-1), "overwrite=true"))
 	}
 	if _, ok := first[created]; ok {
-		steps = append(steps, "To delete the created keys again, except those that were changed since:\n"+fmt.Sprintf(deleteCreated, advice.Shell(locateRecord(l))))
+		steps = append(steps, "To delete the created keys again, run this with the flags that etcdctl needs: "+advice.Shell("sh", locateUndoScript(l)))
 	}
-	return strings.Join(steps, "\n")
+	return strings.Join(steps, ". ")
 }

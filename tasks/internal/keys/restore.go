@@ -41,6 +41,7 @@ task "etcd_keys_restore" "back" {
   comparison = task.flags.comparison
 }`,
 		Effect: engine.Change, Where: engine.Controller, KeepsMembers: true, Retryable: true, Timeout: 2 * time.Hour,
+		Usual: engine.Usual{Seconds: 1, Unsure: true}, // it grows with the number of keys
 		EffectOf: func(a restoreArgs) engine.Effect {
 			if a.Overwrite {
 				return engine.Destroy
@@ -217,9 +218,13 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		return done, engine.Definite(err)
 	}
 	defer record.Close()
+	if err := writeUndoScript(h.Look); err != nil {
+		return done, engine.Definite(err)
+	}
 	total, bytes := done.Restored+done.Newer+s.Missing+s.Differing, int64(0)
 	space := spaceWatch{look: h.Look}
 	_, space.room = findRoom(session.ReadSpace(ctx))
+	space.room /= 2 // the sizes may lack the last writes of clients
 	err = sendBatches(left, func(batch []entry) error {
 		select {
 		case <-h.Stop:

@@ -73,7 +73,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 		{name: "end-downgrade", summary: "cancel a downgrade that was left enabled", Example: `etcdplay run end-downgrade`},
 		{name: "stop-stray", summary: "stop etcd on hosts that are not members", Example: `etcdplay run stop-stray --var hosts=etcd-4`},
 		{name: "restore-keys", summary: "bring back deleted keys, while the cluster serves", Example: `etcdplay run restore-keys --var prefix=/service/
-etcdplay plan restore-keys --var prefix=/registry/secrets/shop/ --var from=2026-12-24`},
+etcdplay plan restore-keys --var 'prefix=/registry/*/shop/' --var from=2026-12-24`},
 		{name: "restore-v3", summary: "restore a lost cluster from a snapshot", Example: `etcdplay run restore-v3 --var snapshot=latest
 etcdplay run restore-v3 --var snapshot=/backup/etcd.db --var lost=etcd-3`},
 		{name: "undo-restore", summary: "return to the cluster that a restore has replaced", Example: `etcdplay run undo-restore --var run=20261122T095500Z-0a1b`},
