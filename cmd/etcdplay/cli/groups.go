@@ -6,6 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/clustercmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/fleetcmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/keyscmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/playbookcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/rehearsecmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/runcmd"
@@ -23,7 +24,7 @@ type commandGroup struct {
 // commandGroups returns all commands, in the order of the help text.
 func commandGroups(ui *console.Console) []commandGroup {
 	return []commandGroup{
-		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Repair(ui), clustercmd.Backups(ui)}},
+		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Repair(ui), clustercmd.Backups(ui), keyscmd.Keys(ui)}},
 		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui, fleetcmd.PrintSchedules), fleetcmd.Fleet(ui))},
 		{"playbooks", "Inventories and playbook files:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
 		{"try", "Practice:", []*cobra.Command{

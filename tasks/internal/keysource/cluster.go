@@ -69,7 +69,18 @@ func (c *Cluster) readRange(ctx context.Context, q *pb.RangeRequest) (answer *pb
 		answer, err = pb.NewKVClient(cc).Range(ctx, q, grpc.MaxCallRecvMsgSize(most))
 		return err
 	})
-	return answer, ExplainDenial(err, "read all keys below "+keyset.Show(c.Pattern.Prefix()))
+	return answer, ExplainDenial(err, "read "+c.describeRange())
+}
+
+func (c *Cluster) describeRange() string {
+	prefix := c.Pattern.Prefix()
+	switch {
+	case len(prefix) == 0:
+		return "all keys"
+	case c.Pattern.IsExact():
+		return "the key " + keyset.Show(prefix)
+	}
+	return "all keys below " + keyset.Show(prefix)
 }
 
 // ExplainDenial replaces the usual advice for a missing permission, since the role root is not needed here.
@@ -85,8 +96,7 @@ func ExplainDenial(err error, what string) error {
 // so no compaction can interrupt.
 func (c *Cluster) ReadKeys(ctx context.Context, revision int64) iter.Seq2[keyset.Key, error] {
 	return keyset.Stream(func(yield func(keyset.Key) bool) error {
-		first, end := c.findRange()
-		p := pager{next: first, end: end, limit: 16}
+		p := newPager(c.findRange())
 		for more := true; more; {
 			q := p.makeRequest(revision)
 			page, err := c.readRange(ctx, q)
@@ -118,6 +128,9 @@ type pager struct {
 	depth     int // zero for the whole rest
 	widening  int // by how many bytes depth was last reduced
 }
+
+// newPager begins with a small page, since the size of the values is not known yet.
+func newPager(first, end []byte) *pager { return &pager{next: first, end: end, limit: 16} }
 
 func (p *pager) makeRequest(revision int64) *pb.RangeRequest {
 	q := &pb.RangeRequest{Key: p.next, RangeEnd: p.end, Revision: revision, Limit: p.limit}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
@@ -43,7 +44,7 @@ func (o *Opener) ReadPast(ctx context.Context) (h *keyset.History, notes []strin
 	}
 	o.Look.Say("reading %s", historyTitle)
 	h, err = o.readPastFromSnapshot(ctx, live)
-	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+	if errors.Is(err, conn.ErrNotPermitted) { // the refusal of a snapshot is not one of package rpctypes
 		for err = ErrNotInHistory; errors.Is(err, ErrNotInHistory); { // a compaction meanwhile leaves a shorter history
 			h, notes, err = o.readPastFromWatch(ctx, live)
 		}

@@ -1,0 +1,70 @@
+package keyscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/keyspace"
+)
+
+// connect returns as much access as the sources need, and the function that closes its connections.
+func (c *command) connect(ctx context.Context, sources []keyspace.Source) (engine.Look, func(), error) {
+	if !slices.ContainsFunc(sources, keyspace.Source.NeedsInventory) {
+		c.ui.Select(advice.Select(c.target.Inventory, c.target.Cluster))
+		return engine.Look{}, func() {}, nil
+	}
+	path, err := c.ui.Site.ChooseInventory(&c.target, "")
+	if err != nil {
+		return engine.Look{}, nil, err
+	}
+	inv, _, err := site.ReadInventory(path, c.target.Cluster, map[string][]byte{})
+	if err != nil {
+		return engine.Look{}, nil, err
+	}
+	cluster, err := inv.Choose(c.target.Cluster)
+	if err != nil {
+		return engine.Look{}, nil, exit.Usagef("", "%s", exit.Sentence(err))
+	}
+	scrub := c.ui.Site.NewScrubber()
+	if password, err := etcd.Password(cluster.Auth); err == nil { // a login reports a missing password
+		scrub.Add(password)
+	}
+	pool := c.ui.Site.NewPool(inv.Hosts(cluster), scrub)
+	pool.KeysApart = true // a refused host key is the problem of one backup destination
+	if slices.ContainsFunc(sources, keyspace.Source.NeedsCluster) {
+		if inv, cluster, err = site.CompleteCluster(ctx, pool, inv, cluster); err != nil {
+			pool.Close()
+			return engine.Look{}, nil, err
+		}
+	}
+	state, _ := c.ui.Site.StateDir() // only a backup needs one, and then says so
+	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Version: site.Version()}
+	return runs.ReadOnlyLook(&engine.Program{Cluster: cluster, Hosts: inv.Hosts(cluster)}, env), pool.Close, nil
+}
+
+// withProgress returns a Look that shows what it is doing in the terminal's live line.
+func withProgress(l engine.Look, screen *render.Screen) engine.Look {
+	var doing atomic.Pointer[string]
+	doing.Store(new("reading"))
+	l.Say = func(format string, args ...any) {
+		text := fmt.Sprintf(format, args...)
+		doing.Store(&text)
+		screen.Show("  " + text)
+	}
+	l.Progress = func(done, total int64) {
+		if total > 0 {
+			screen.Show(fmt.Sprintf("  %s: %d%% of %s", *doing.Load(), 100*done/total, size.Format(total)))
+		}
+	}
+	return l
+}

@@ -1,0 +1,181 @@
+// Package keyscmd is the command keys, which looks into the live cluster, backups, snapshots and data directories.
+// It changes nothing. It must not know how a source is read. Begin reading at command.run.
+package keyscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/keyspace"
+)
+
+// Keys returns the command with its subcommands.
+func Keys(ui *console.Console) *cobra.Command {
+	c := &command{ui: ui}
+	cmd := &cobra.Command{
+		Use:   "keys",
+		Short: "look into the keys of the cluster, a backup or a snapshot",
+		Long: `Lists, prints, compares and measures keys. Nothing is changed.
+
+` + sourcesHelp + "\n\n" + patternHelp,
+		Example: `  etcdplay keys ls /service/ --from latest
+  etcdplay keys get /service/pg/config --from 2026-12-24
+  etcdplay keys diff /service/ --from latest
+  etcdplay keys top
+  etcdplay keys deleted /service/`,
+		Args: cobra.ArbitraryArgs,
+		RunE: console.RefuseWithoutCommand,
+	}
+	flags := cmd.PersistentFlags()
+	flags.StringVarP(&c.target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
+	flags.StringVar(&c.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
+	flags.StringVar(&c.from, "from", "", "the `SOURCE` to read (default: live)")
+	cmd.AddCommand(c.listCommand(), c.getCommand(), c.diffCommand(), c.topCommand(), c.deletedCommand())
+	return cmd
+}
+
+const sourcesHelp = `A SOURCE is one of:
+
+  live           the live cluster
+  4711           a revision of the live cluster
+  deletion@4711  the keys that were deleted at that revision
+  latest         the newest verified backup; also a backup's name, or a time
+  PATH           a snapshot or a data directory; it needs no inventory
+  HOST:/PATH     the same on a host of the inventory
+
+Add @REVISION to a backup or a path for an earlier state in it.`
+
+const patternHelp = `A PATTERN is a prefix, in which * stands for any text. '/registry/*/shop/' selects
+a whole Kubernetes namespace. Without a pattern, all keys are selected.`
+
+// command has the flags of all subcommands, and the output of the one that runs.
+type command struct {
+	ui       *console.Console
+	target   site.Target // only inventory and cluster
+	from, to string
+	values   bool
+
+	out *output
+}
+
+// query is what a subcommand reads, and what it does with it.
+type query struct {
+	newReader func(engine.Look, string) *keyspace.Reader
+	selected  string   // the pattern, or the key
+	sources   []string // as typed
+	print     func(ctx context.Context, states []*keyspace.State) error
+}
+
+// queryPattern returns the query for the optional pattern in args, and the source of --from.
+func (c *command) queryPattern(args []string, print func(ctx context.Context, s *keyspace.State, pattern string) error) query {
+	q := query{newReader: keyspace.NewReader, selected: findPattern(args), sources: []string{c.from}}
+	q.print = func(ctx context.Context, states []*keyspace.State) error { return print(ctx, states[0], q.selected) }
+	return q
+}
+
+// findPattern returns the optional argument of a subcommand.
+func findPattern(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return args[0]
+}
+
+// run opens the sources of a query, and prints its answer.
+func (c *command) run(q query) error {
+	var sources []keyspace.Source
+	for _, text := range q.sources {
+		source, err := keyspace.ParseSource(text)
+		if err != nil {
+			return exit.Usagef("", "%s", exit.Sentence(err))
+		}
+		sources = append(sources, source)
+	}
+	in := c.ui.CatchSignals()
+	defer in.Stop()
+	c.out = newOutput(in.Ctx, c.ui)
+	err := c.answer(in.Ctx, q, sources)
+	unwritten := c.out.flush()
+	c.ui.Screen.Show()
+	switch {
+	case in.Ctx.Err() != nil:
+		return runs.ErrInterrupted
+	case errors.Is(unwritten, syscall.EPIPE): // a program such as head has read enough
+		return nil
+	case unwritten != nil:
+		return fmt.Errorf("the output is incomplete: %w", unwritten)
+	}
+	return err
+}
+
+func (c *command) answer(ctx context.Context, q query, sources []keyspace.Source) error {
+	look, closeLook, err := c.connect(ctx, sources)
+	if err != nil {
+		return err
+	}
+	defer closeLook()
+	reader := q.newReader(withProgress(look, c.ui.Screen), q.selected)
+	defer reader.Close()
+	states, err := reader.Open(ctx, sources...)
+	if err != nil {
+		return err
+	}
+	return q.print(ctx, states)
+}
+
+// announce says which state is read, and what the operator has to know about it. lead begins the sentence.
+func (c *command) announce(lead string, s *keyspace.State) {
+	text := lead + " " + s.Title + "."
+	data := map[string]any{"source": s.Source.String(), "revision": s.Revision}
+	c.out.remark(render.Record{Type: "source", Message: text, Data: data})
+	c.warn(s.Notes)
+}
+
+// readHistory is announce for a subcommand that reads all revisions.
+func (c *command) readHistory(ctx context.Context, s *keyspace.State) (*keyspace.History, error) {
+	h, err := s.ReadHistory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	text := fmt.Sprintf("Reading %s. Its history has revisions %d to %d.", s.Title, h.Oldest, h.Newest)
+	data := map[string]any{"source": s.Source.String(), "revision": h.Newest, "oldest_revision": h.Oldest}
+	c.out.remark(render.Record{Type: "source", Message: text, Data: data})
+	c.warn(s.Notes)
+	c.warn(h.Notes)
+	return h, nil
+}
+
+func (c *command) warn(notes []string) {
+	for _, note := range notes {
+		c.out.remark(render.Record{Level: "warn", Type: "note", Message: "Note: " + note + "."})
+	}
+}
+
+// describeNoMatch is the sentence for a pattern that selects no key.
+func describeNoMatch(pattern string) string {
+	if pattern == "" {
+		return "There are no keys."
+	}
+	return fmt.Sprintf("No key matches %s.", pattern)
+}
+
+// addLimitFlag adds the flag that limits a list, and refuses a negative number.
+func addLimitFlag(cmd *cobra.Command, limit *int, what string) {
+	cmd.Flags().IntVar(limit, "limit", 10, "show at most `N` "+what+"; 0 shows all")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if *limit < 0 {
+			return exit.Usagef("", "--limit is %d. Pass a positive number, or 0 to show all.", *limit)
+		}
+		return nil
+	}
+}
