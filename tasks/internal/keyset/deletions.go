@@ -163,7 +163,8 @@ func (h *History) IsOneAct(ctx context.Context, d Deletion) (bool, error) {
 }
 
 // DeletedKeys yields the keys that the deletions have removed, sorted by name, with the values that they had then.
-// A key that they have removed twice has its later value. Keys with a lease that ended meanwhile are included.
+// A key that they have removed twice has its later value. Keys with a lease that ended meanwhile are included,
+// unless they were also removed without a lease.
 func (h *History) DeletedKeys(ctx context.Context, deletions ...Deletion) iter.Seq2[Key, error] {
 	chosen := map[int64]bool{}
 	first, last := h.Newest, int64(0)
@@ -181,6 +182,10 @@ func (h *History) DeletedKeys(ctx context.Context, deletions ...Deletion) iter.S
 			}
 			endedMeanwhile := r.last.Leased && first <= r.revision && r.revision <= last
 			if !chosen[r.revision] && !endedMeanwhile {
+				continue
+			}
+			hidesValue := r.last.Leased && !held.Leased && bytes.Equal(held.Name, r.last.Name)
+			if hidesValue {
 				continue
 			}
 			isNextKey := held.Name != nil && !bytes.Equal(held.Name, r.last.Name)

@@ -60,6 +60,7 @@ func TestListDeletions(t *testing.T) {
 		{"the value at the deletion", "", "a=1,b=1,c=1 -a,-b c=2 -c", "3-3 a=1 b=1; 5-5 c=2"},
 		{"leases do not count", "", "a=1,b~1 -b -a", "4-4 a=1"},
 		{"a key that got a lease", "", "a=1 a~1 -a", ""},
+		{"a later lease does not hide a value", "", "d/a=1,d/b=1 -d/a d/a~2 -d/a -d/b", "3-6 d/a=1 d/b=1"},
 		{"a series that empties its prefix", "", "d/a=1,d/b=1,e=1 -d/a x=1 -d/b", "3-5 d/a=1 d/b=1"},
 		{"a series that leaves a key", "", "d/a=1,d/b=1,d/c=1 -d/a -d/b", "3-4? d/a=1 d/b=1"},
 		{"churn", "", "d/a=1 -d/a d/b=1 -d/b", "3-5? d/a=1 d/b=1"},
@@ -106,6 +107,13 @@ func TestDeletionCountsWhatIsMissing(t *testing.T) {
 	const want = "4 keys (16 B) below d/, such as d/a, deleted at revision 3; 2 created again; 1 deleted again later"
 	if d := deletions[0]; d.String() != want || d.Missing != 1 || d.Returned != 4 {
 		t.Errorf("got %q, %d missing, returned at %d; want %q, 1 and 4", d, d.Missing, d.Returned, want)
+	}
+}
+
+func TestKeyIsMissingAfterLaterLease(t *testing.T) {
+	deletions, err := makeHistory(t, "", "a=1 -a a~2 -a").ListDeletions(t.Context())
+	if err != nil || len(deletions) != 1 || deletions[0].Missing != 1 {
+		t.Errorf("got %v, %v; want one deletion whose key is missing", deletions, err)
 	}
 }
 

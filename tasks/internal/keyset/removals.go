@@ -20,8 +20,8 @@ type removal struct {
 type outcome int
 
 const (
-	stillMissing outcome = iota // nothing has happened to it
-	missingAgain                // it was created, and deleted again
+	stillMissing outcome = iota // nothing has happened to it, or it has only come and gone with a lease
+	missingAgain                // it was created without a lease, and deleted again
 	existsAgain
 )
 
@@ -118,11 +118,12 @@ func (s *keyStory) noteReturn(before *removal, created Row) error {
 // finish returns the removals of the key, and makes room for the next key.
 func (s *keyStory) finish() []removal {
 	found := s.removals
+	hadNoLease := func(r removal) bool { return !r.last.Leased }
 	for i := range found {
 		switch {
 		case len(s.life) > 0:
 			found[i].outcome = existsAgain
-		case i < len(found)-1:
+		case slices.ContainsFunc(found[i+1:], hadNoLease):
 			found[i].outcome = missingAgain
 		}
 	}
