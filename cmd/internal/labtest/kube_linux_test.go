@@ -38,6 +38,7 @@ var kubeSteps = []kubeStep{
 	{name: "empty-disk", run: kube.repairFounder},
 	{name: "raised-revision", run: kube.restoreUnderServers},
 	{name: "restore-keys", run: kube.restoreNamespace},
+	{name: "retired-encryption-key", run: kube.restoreUnderRetiredKey},
 	{name: "lonely-kubelet-stop", run: kube.restartUnderLonelyKubelet, short: true},
 	{name: "lonely-kubelet-change", run: kube.configureUnderLonelyKubelet, short: true},
 	{name: "rolling-reboot", run: kube.rebootAll},

@@ -152,7 +152,8 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 const mostShown = 10
 
 const kubernetesWarning = "a controller may delete restored objects again: an object whose owner is gone or has a new UID, an object that was already being deleted, everything in a terminating namespace, a Pod whose node is gone, and the token of a deleted ServiceAccount. " +
-	"So restore a namespace as a whole, with the prefix /registry/*/NAME/, and owners together with their dependents"
+	"So restore a namespace as a whole, with the prefix /registry/*/NAME/, and owners together with their dependents. " +
+	"Restart kube-controller-manager first, because its garbage collector remembers deleted owners"
 
 func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned, compareResults) {
 	if !p.Observed {
