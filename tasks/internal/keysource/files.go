@@ -174,7 +174,7 @@ func (s *Source) unpackAndRead(ctx context.Context, f *os.File, name string, isS
 	if err := s.read(ctx, f, title); err != nil || s.Sum != "" {
 		return err
 	}
-	s.Notes = append(s.Notes, name+" has no checksum, so damage inside a value cannot be detected. "+
+	s.Notes = append(s.Notes, name+" has no checksum, so not all damage can be detected. "+
 		"If its etcd was killed, the writes of the last moment may be only in the WAL, which is not read")
 	return nil
 }

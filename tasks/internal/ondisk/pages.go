@@ -166,6 +166,10 @@ func (w *walk) visitElements(page []byte, at int64, depth int) (more bool, err e
 	if (1+count)*header > len(page) || (kind != leafPage && kind != branchPage) {
 		return false, ErrMoved
 	}
+	mayBeEmpty := kind == leafPage && depth == 0 // bbolt removes any other page with its last element
+	if count == 0 && !mayBeEmpty {
+		return false, ErrMoved
+	}
 	more = true
 	for i := 0; more && i < count; i++ {
 		offset := (count - i) * header
