@@ -79,7 +79,10 @@ func (h *history) findMeant(p pattern, c candidate) state {
 	directory := findCommonDirectory(deleted.listKeys())
 	for revision := first + 1; revision <= last; revision++ {
 		next := h.model.deletedAt(revision).matching(p)
-		isOfSeries := len(next) == 1 && findCommonDirectory(next.listKeys()) == directory
+		if len(next) != 1 {
+			continue
+		}
+		isOfSeries := p.isForNamespace() || findCommonDirectory(next.listKeys()) == directory
 		if isOfSeries {
 			maps.Copy(deleted, next)
 		}

@@ -68,6 +68,11 @@ func (p pattern) compile() *regexp.Regexp {
 	return regexp.MustCompile(`(?s)^` + strings.ReplaceAll(quoted, `\*`, `.*`))
 }
 
+// isForNamespace reports whether a pattern has the form of /registry/*/shop/. Its keys count as one directory.
+func (p pattern) isForNamespace() bool {
+	return strings.Contains(string(p), "/*/") && strings.HasSuffix(string(p), "/")
+}
+
 // model is the state of the cluster at every revision, also at those that etcd has compacted.
 type model struct {
 	states    []state // by revision

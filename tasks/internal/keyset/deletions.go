@@ -147,7 +147,7 @@ func (h *History) IsOneAct(ctx context.Context, d Deletion) (bool, error) {
 	if len(d.revisions) == 1 || d.Namespace != "" {
 		return true, nil
 	}
-	if d.created > d.First {
+	if d.created >= d.First {
 		return false, nil
 	}
 	for r, err := range h.LastRows(ctx) {

@@ -64,6 +64,7 @@ func TestListDeletions(t *testing.T) {
 		{"a series that empties its prefix", "", "d/a=1,d/b=1,e=1 -d/a x=1 -d/b", "3-5 d/a=1 d/b=1"},
 		{"a series that leaves a key", "", "d/a=1,d/b=1,d/c=1 -d/a -d/b", "3-4? d/a=1 d/b=1"},
 		{"churn", "", "d/a=1 -d/a d/b=1 -d/b", "3-5? d/a=1 d/b=1"},
+		{"a key that came with the first deletion", "", "d/a=1 -d/a,d/b=1 -d/b", "3-4? d/a=1 d/b=1"},
 		{"another prefix is another series", "", "j/a=1,j/b=1,conf=1 -j/a -conf -j/b", "3-5 j/a=1 j/b=1; 4-4 conf=1"},
 		{"a pause ends a series", "", "d/a=1,d/b=1 -d/a" + pause + " -d/b", "3-3 d/a=1; 105-105 d/b=1"},
 		{"twice in a series", "", "d/a=1 -d/a d/a=2 -d/a", "3-5? d/a=2"},
