@@ -126,7 +126,7 @@ type pager struct {
 	next, end []byte
 	limit     int64
 	depth     int // zero for the whole rest
-	widening  int // by how many bytes depth was last reduced
+	misses    int // ranges in a row that had few keys
 }
 
 // newPager begins with a small page, since the size of the values is not known yet.
@@ -149,9 +149,10 @@ func (p *pager) makeRequest(revision int64) *pb.RangeRequest {
 func (p *pager) advance(q *pb.RangeRequest, page *pb.RangeResponse) bool {
 	if !page.More {
 		p.next = q.RangeEnd
-		if len(page.Kvs) == 0 || page.Count < pageKeys/10 {
-			p.widening = max(1, 2*p.widening)
-			p.depth = max(0, min(p.depth, len(p.next))-p.widening)
+		if page.Count < pageKeys/10 {
+			p.widen()
+		} else {
+			p.misses = 0
 		}
 		return !bytes.Equal(q.RangeEnd, p.end)
 	}
@@ -160,12 +161,27 @@ func (p *pager) advance(q *pb.RangeRequest, page *pb.RangeResponse) bool {
 	for _, kv := range page.Kvs {
 		size += int64(len(kv.Key) + len(kv.Value))
 	}
-	p.next, p.widening = slices.Concat(last, []byte{0}), 0
+	p.next, p.misses = slices.Concat(last, []byte{0}), 0
 	p.limit = min(1+p.limit*pageBytes/size, 4*p.limit, pageKeys)
 	if page.Count > mostCounted {
 		p.depth = max(p.depth+1, len(keyset.CommonPrefix(first, last)))
 	}
 	return true
+}
+
+// widen follows a range with few keys. It tries the neighbouring range before a wider one, and takes larger steps only
+// after many misses: a small range costs one round trip, but one that is too wide stalls writes.
+func (p *pager) widen() {
+	const carefulMisses = 8
+	p.misses++
+	step := 0
+	switch {
+	case p.misses > carefulMisses:
+		step = p.misses - carefulMisses
+	case p.misses%2 == 0:
+		step = 1
+	}
+	p.depth = max(0, min(p.depth, len(p.next))-step)
 }
 
 func convertKey(kv *mvccpb.KeyValue) keyset.Key {

@@ -89,6 +89,7 @@ var shapes = map[string]func(i int, random *rand.Rand) []byte{
 		kinds := []string{"configmaps", "events", "events", "events", "leases", "pods", "secrets"}
 		return fmt.Appendf(nil, "/app/%s/team-%d/web-%x", kinds[i%len(kinds)], r.IntN(1+r.IntN(300)), r.Uint32())
 	},
+	"teams": func(i int, r *rand.Rand) []byte { return fmt.Appendf(nil, "/app/team-%02d/%016x", i%100, r.Uint64()) },
 	"groups": func(i int, r *rand.Rand) []byte {
 		return fmt.Appendf(nil, "/app/%04d/a/rather/long/part/that/all/keys/have/%x", i/100, r.Uint32())
 	},
