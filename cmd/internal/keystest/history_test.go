@@ -45,6 +45,7 @@ var steps = []step{
 	{2, (*history).compact},
 	{2, (*history).backUp},
 	{1, (*history).saveSnapshot},
+	{1, (*history).hideDeletion},
 }
 
 func pick[T any](h *history, values []T) T { return values[h.random.IntN(len(values))] }
@@ -180,7 +181,20 @@ func (h *history) revoke() {
 }
 
 func (h *history) compact() {
-	revision := pick(h, []int64{h.drawRevision(), h.model.revision()})
+	h.compactAt(pick(h, []int64{h.drawRevision(), h.model.revision()}))
+}
+
+// hideDeletion leaves deleted keys only in the backup, and another deletion in etcd's history.
+func (h *history) hideDeletion() {
+	h.fill()
+	h.backUp()
+	h.deletePrefix()
+	h.compactAt(h.model.revision())
+	h.put()
+	h.deleteOne()
+}
+
+func (h *history) compactAt(revision int64) {
 	if revision == h.model.compacted {
 		return
 	}
