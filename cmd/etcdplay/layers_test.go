@@ -104,6 +104,8 @@ var layers = []layer{
 	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync"}, taskLibraries...)},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
+	{path: "tasks/internal/recorder", ours: append([]string{"tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf/proto"}, taskLibraries...)},
+	{path: "tasks/internal/segment", others: []string{"filippo.io/age", "github.com/klauspost/compress"}},
 	{path: "tasks/internal/packing", ours: []string{"engine", "tasks/internal"}, others: []string{"github.com/klauspost/compress"}},
 	{path: "tasks/internal", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
@@ -112,7 +114,7 @@ var layers = []layer{
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
 	{path: "tasks/backup/store", ours: []string{"engine/pki", "tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
-	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
+	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/internal/recorder", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
 	{path: "tasks/snapshot/internal/dbfile", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/packing", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
@@ -180,7 +182,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

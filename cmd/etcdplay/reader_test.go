@@ -20,7 +20,7 @@ var ownFiles = []string{
 	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/",
 	// The state folder and sandboxes.
 	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
-	"cmd/etcdplay/internal/timers/", "tasks/internal/keys/", "tasks/internal/keyset/",
+	"cmd/etcdplay/internal/timers/", "tasks/internal/keys/", "tasks/internal/keyset/", "tasks/internal/recorder/",
 	"cmd/etcdplay/internal/fault/", "cmd/etcdplay/internal/sandboxcmd/", "cmd/etcdplay/internal/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/twin/repair.go",
 	// Files of hosts and of the kernel, and folders that are locked.
 	"engine/conn/internal/", "tasks/onhost/", "tasks/internal/datatrial/", "tasks/internal/etcdbinary/", "tasks/systemd/reboot.go", "tasks/upgrade/api2_host.go",

@@ -83,9 +83,19 @@ func (s *Session) sendOnce(ctx context.Context, limit time.Duration, send func(c
 		}
 		s.endpoint = list.Endpoint
 	}
+	return s.SendTo(ctx, s.endpoint, limit, send)
+}
+
+// SendTo is one try of Send, with the member at an endpoint. Several goroutines may call it at once.
+func (s *Session) SendTo(ctx context.Context, endpoint string, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit+s.access.Elections.Longer())
 	defer cancel()
-	return s.access.ReadFrom(ctx, s.endpoint, func(c *access.Client) error { return rpctypes.Error(send(c.RequestCtx, c.ActiveConnection())) })
+	return s.access.ReadFrom(ctx, endpoint, func(c *access.Client) error { return rpctypes.Error(send(c.RequestCtx, c.ActiveConnection())) })
+}
+
+// MayAskAuthStatus reports whether no member ran etcd 3.4 when the session began. Such a member crashes at that request.
+func (s *Session) MayAskAuthStatus() bool {
+	return access.MayAskAuthStatus(s.Cluster, func() string { return "" })
 }
 
 // AddLogin returns the context for a stream. Unlike other requests, a stream does not log in by itself:

@@ -49,9 +49,9 @@ func setsSimpleTokens(ctx context.Context, l engine.Look, host string) bool {
 	return unclear == "" && !strings.HasPrefix(tokens.Value, "jwt")
 }
 
-// mayAskAuthStatus reports whether no member runs etcd 3.4, also none that is down. The request becomes an entry of
+// MayAskAuthStatus reports whether no member runs etcd 3.4, also none that is down. The request becomes an entry of
 // the raft log, at which such a member panics, at each start again. agreed reads the version of the cluster.
-func mayAskAuthStatus(c world.Cluster, agreed func() string) bool {
+func MayAskAuthStatus(c world.Cluster, agreed func() string) bool {
 	lowest := c.LowestRelease()
 	if lowest == "3.5.0" {
 		lowest = agreed()
@@ -69,7 +69,7 @@ func isAuthEnabled(ctx context.Context, l engine.Look, cluster world.Cluster, en
 		version, _ := a.versions.read(ctx, *a, endpoint) // without an answer, ReadClusterVersion would guess
 		return version
 	}
-	if !mayAskAuthStatus(cluster, agreed) {
+	if !MayAskAuthStatus(cluster, agreed) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)

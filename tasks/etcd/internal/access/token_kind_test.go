@@ -19,7 +19,7 @@ func TestMayAskAuthStatus(t *testing.T) {
 		{"3.6.16", "", "", true},
 	} {
 		cluster := world.Cluster{Members: []world.Member{{Version: c.first}, {Version: c.second}}}
-		if got := mayAskAuthStatus(cluster, func() string { return c.agreed }); got != c.want {
+		if got := MayAskAuthStatus(cluster, func() string { return c.agreed }); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

@@ -1,0 +1,138 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/recorder"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
+)
+
+// Recording is a continuous backup of a cluster, to the places of its inventory.
+type Recording struct {
+	// Look returns a new access to the cluster and its hosts, and the function that closes its connections. It is called by
+	// several goroutines, and again after each failure. The first call decides on the places and the state directory.
+	Look func(ctx context.Context) (l engine.Look, release func(), err error)
+	// Host connects to the host of a place that has one.
+	Host func(ctx context.Context, name string) (h conn.Host, release func(), err error)
+	// TakeBackup runs the playbook backup. The recording goes on meanwhile.
+	TakeBackup func(ctx context.Context) error
+	// Report gets what an operator should know, from several goroutines.
+	Report func(RecordingEvent)
+}
+
+// RecordingEvent is something that has happened during a Recording.
+type RecordingEvent struct {
+	Text string // a sentence without its full stop
+	// IsProblem says that writes are not protected, or that a gap has opened. IsRecovery says that they are protected again.
+	// Other events are only for the log.
+	IsProblem, IsRecovery bool
+}
+
+// Run records every revision until ctx ends, and survives failures of the cluster and the places. It needs no private key.
+// It returns an error only if it cannot begin.
+func (r Recording) Run(ctx context.Context) error {
+	l, release, err := r.Look(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if len(l.Cluster.Backups) == 0 {
+		return errors.New("the inventory has no backup block, so there is no backup destination to record to")
+	}
+	o := recorder.Options{
+		Dir: filepath.Join(l.StateDir, "recorder", l.Cluster.Name), Version: l.Version, Look: r.Look, TakeBackup: r.TakeBackup,
+		Report: func(e recorder.Event) {
+			r.Report(RecordingEvent{Text: e.Text, IsProblem: e.Level == recorder.Problem, IsRecovery: e.Level == recorder.Recovered})
+		},
+	}
+	for _, p := range l.Cluster.Backups {
+		d, err := r.openDestination(l, p)
+		if err != nil {
+			return err
+		}
+		o.Destinations = append(o.Destinations, d)
+	}
+	return recorder.Run(ctx, o)
+}
+
+func (r Recording) openDestination(l engine.Look, p engine.BackupPlace) (d recorder.Destination, err error) {
+	local := p
+	local.Host = "" // the recorder connects to it
+	if why := whyUnusable(local, l); why != "" {
+		return d, fmt.Errorf("nothing can be recorded to %s: %s", p.Name, why)
+	}
+	w := &segmentWriter{recording: r, look: l, place: locateSegments(p, l.Cluster.Name)}
+	d = recorder.Destination{Name: p.Name, Store: w.store, Remove: w.remove}
+	d.List = func(ctx context.Context) ([]segment.Name, []segment.Base, error) {
+		l, release, err := r.Look(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		defer release()
+		all, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
+		if err != nil {
+			return nil, nil, err
+		}
+		names, err := listSegments(ctx, l, p)
+		return names, listBases(all, p.Name), err
+	}
+	d.Recipients, err = parseRecipients(p.Recipients)
+	return d, err
+}
+
+// segmentWriter keeps the connection to a place until it fails. It is for one goroutine.
+type segmentWriter struct {
+	recording Recording
+	look      engine.Look
+	place     engine.BackupPlace
+
+	writer  store.Writer // nil if it has to be opened
+	release func()
+}
+
+func (w *segmentWriter) store(ctx context.Context, n segment.Name, content []byte) error {
+	c := store.Content{From: bytes.NewReader(content), Size: int64(len(content)), SHA256: fmt.Sprintf("%x", sha256.Sum256(content)), Progress: func(int64) {}}
+	return w.use(ctx, func() error { return w.writer.Write(ctx, segmentFile(n), c) })
+}
+
+func (w *segmentWriter) remove(ctx context.Context, n segment.Name) error {
+	return w.use(ctx, func() error { return w.writer.Remove(ctx, segmentFile(n)) })
+}
+
+func (w *segmentWriter) use(ctx context.Context, change func() error) (err error) {
+	if w.writer == nil {
+		if err := w.open(ctx); err != nil {
+			return err
+		}
+	}
+	if err = change(); err != nil {
+		_ = w.writer.Close() // the first error says more
+		w.release()
+		w.writer = nil
+	}
+	return err
+}
+
+func (w *segmentWriter) open(ctx context.Context) (err error) {
+	hands, release := engine.Hands{Look: w.look}, func() {}
+	if w.place.Host != "" {
+		if hands.Host, release, err = w.recording.Host(ctx, w.place.Host); err != nil {
+			return err
+		}
+	}
+	writer, err := store.OpenWriter(ctx, hands, w.place)
+	if err != nil {
+		release()
+		return err
+	}
+	w.writer, w.release = writer, release
+	return nil
+}

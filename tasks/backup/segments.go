@@ -1,0 +1,59 @@
+package backup
+
+import (
+	"context"
+	"path"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
+)
+
+// segmentFolder has the segments of a continuous backup. It is inside the cluster's folder, where the service of a timer
+// may write, and where earlier releases see nothing of it.
+const segmentFolder = "segments"
+
+// locateSegments returns the cluster's folder in a place as a place of its own, which has segmentFolder.
+func locateSegments(p engine.BackupPlace, cluster string) engine.BackupPlace {
+	if p.S3 == nil {
+		p.Directory = path.Join(p.Directory, cluster)
+		return p
+	}
+	p.S3 = new(*p.S3)
+	p.S3.Prefix = path.Join(p.S3.Prefix, cluster)
+	return p
+}
+
+// segmentFile returns the name of a segment in the place that locateSegments returns.
+func segmentFile(n segment.Name) string { return segmentFolder + "/" + n.String() }
+
+// listSegments returns the segments of the task's cluster in a place. Other files are ignored.
+func listSegments(ctx context.Context, l engine.Look, p engine.BackupPlace) ([]segment.Name, error) {
+	r, err := store.Open(ctx, l, locateSegments(p, l.Cluster.Name))
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	files, err := r.List(ctx, segmentFolder+"/")
+	var names []segment.Name
+	for _, f := range files {
+		if n, ok := segment.ParseName(path.Base(f.Name)); ok {
+			names = append(names, n)
+		}
+	}
+	return names, err
+}
+
+// listBases returns the complete backups among all that are in a place.
+func listBases(all []Backup, place string) (bases []segment.Base) {
+	for _, b := range all {
+		if b.State == Complete && b.Place == place {
+			bases = append(bases, b.asBase())
+		}
+	}
+	return bases
+}
+
+func (b Backup) asBase() segment.Base {
+	return segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken}
+}

@@ -1,0 +1,234 @@
+package recorder
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
+)
+
+const (
+	// requestTimeout is short, because another member can take over.
+	requestTimeout = 3 * time.Second
+	hashTimeout    = 5 * time.Minute
+	noTimeout      = math.MaxInt64 / 2
+)
+
+// member is the member that is watched. Its methods may be called by several goroutines.
+type member struct {
+	world.Member
+	session *etcd.Session
+}
+
+// chooseMember prefers a follower, so that the watch costs the leader nothing, and not the member that has just failed.
+func chooseMember(s *etcd.Session, avoided string) (member, error) {
+	usable := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m world.Member) bool {
+		return m.Health != world.Healthy || m.Learner || m.Endpoint == ""
+	})
+	if len(usable) == 0 {
+		return member{}, errors.New("no member is healthy")
+	}
+	rank := func(m world.Member) int {
+		switch m.ID {
+		case avoided:
+			return 2
+		case s.Cluster.Leader:
+			return 1
+		}
+		return 0
+	}
+	return member{slices.MinFunc(usable, func(a, b world.Member) int { return rank(a) - rank(b) }), s}, nil
+}
+
+func (m member) send(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
+	return m.session.SendTo(ctx, m.Endpoint, limit, send)
+}
+
+// count reads one key without a value at a revision; with zero, linearizably at the newest.
+func (m member) count(ctx context.Context, revision int64) (header *pb.ResponseHeader, err error) {
+	err = m.send(ctx, requestTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		answer, err := pb.NewKVClient(cc).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true, Revision: revision, Serializable: revision > 0})
+		header = answer.GetHeader()
+		return err
+	})
+	return header, err
+}
+
+// readRevision returns a revision that includes all writes before the call.
+func (m member) readRevision(ctx context.Context) (int64, error) {
+	header, err := m.count(ctx, 0)
+	if err != nil {
+		return 0, err
+	}
+	return header.Revision, m.checkCluster(header)
+}
+
+// checkCluster refuses the answer of another cluster, which a connection gets if it was opened again after a restore.
+func (m member) checkCluster(header *pb.ResponseHeader) error {
+	if id := fmt.Sprintf("%x", header.GetClusterId()); id != m.session.Cluster.ID {
+		return fmt.Errorf("%s now answers for cluster %s", m.Endpoint, id)
+	}
+	return nil
+}
+
+// findOldest returns the first revision that the member has not compacted. known is one that it was before, and
+// newest one that the member has.
+func (m member) findOldest(ctx context.Context, known, newest int64) (oldest int64, err error) {
+	isReadable := func(revision int64) bool {
+		if err != nil {
+			return true
+		}
+		_, refusal := m.count(ctx, revision)
+		if errors.Is(refusal, rpctypes.ErrCompacted) {
+			return false
+		}
+		err = refusal
+		return true
+	}
+	known = max(known, 1)
+	if known > newest || isReadable(known) {
+		return known, err
+	}
+	oldest = known + int64(sort.Search(int(newest-known+1), func(i int) bool { return isReadable(known + int64(i)) }))
+	if oldest > newest && err == nil { // it is compacted beyond newest, to a revision that the next call finds
+		return known, errCompactedAhead
+	}
+	return oldest, err
+}
+
+var errCompactedAhead = errors.New("the cluster was compacted while its revisions were read")
+
+// watch gives the answers of a watch on all keys to receive, until that or the watch fails. It reads from the stream
+// itself, because the client would buffer without a limit.
+func (m member) watch(ctx context.Context, from int64, receive func(*pb.WatchResponse) error) (err error) {
+	failure := m.send(ctx, noTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		err = m.watchOn(ctx, cc, from, receive)
+		return nil // an error could have the watch sent again, on a new connection and without the checks of a resume
+	})
+	return errors.Join(failure, rpctypes.Error(err))
+}
+
+func (m member) watchOn(ctx context.Context, cc *grpc.ClientConn, from int64, receive func(*pb.WatchResponse) error) error {
+	// A member that is cut off from the others would otherwise send nothing, and no error.
+	ctx = clientv3.WithRequireLeader(m.session.AddLogin(ctx, cc))
+	stream, err := pb.NewWatchClient(cc).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if err != nil {
+		return err
+	}
+	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, Fragment: true}
+	_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: all}}) // Recv reports why a stream has failed
+	for {
+		answer, err := stream.Recv()
+		switch {
+		case err != nil:
+			return err
+		case answer.CompactRevision != 0:
+			return rpctypes.ErrGRPCCompacted
+		case answer.Canceled:
+			return fmt.Errorf("etcd cancelled the watch on all keys (%s). The inventory's etcd user needs the role root", answer.CancelReason)
+		}
+		if err := m.checkCluster(answer.Header); err != nil {
+			return err
+		}
+		if err := receive(answer); err != nil {
+			return err
+		}
+	}
+}
+
+// mayDropDeletions reports whether the member's etcd has the bugs etcd#18089 or etcd#19179.
+func (m member) mayDropDeletions() bool {
+	var minor, patch int
+	if _, err := fmt.Sscanf(m.Version, "3.%d.%d", &minor, &patch); err != nil {
+		return true
+	}
+	return (minor == 4 && patch < 36) || (minor == 5 && patch < 18)
+}
+
+// readHash has the member read all its keys.
+func (m member) readHash(ctx context.Context, revision int64) (h segment.Hash, err error) {
+	err = m.send(ctx, hashTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		answer, err := pb.NewMaintenanceClient(cc).HashKV(ctx, &pb.HashKVRequest{Revision: revision})
+		if err != nil {
+			return err
+		}
+		h = segment.Hash{Revision: revision, Compacted: answer.CompactRevision, Sum: int64(answer.Hash)}
+		return m.checkCluster(answer.Header)
+	})
+	return h, err
+}
+
+// readTTL returns the TTL that a lease was granted with; zero if it has ended.
+func (m member) readTTL(ctx context.Context, id int64) (ttl int64, err error) {
+	err = m.send(ctx, requestTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		answer, err := pb.NewLeaseClient(cc).LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
+		ttl = answer.GetGrantedTTL()
+		return err
+	})
+	if errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return 0, nil
+	}
+	return ttl, err
+}
+
+// readUsers returns a text that changes when users or roles do. Before etcd 3.5, it misses a new password, and the
+// switch of authentication. The member's survey must be new: a member that runs 3.4 crashes at the request for the status.
+func (m member) readUsers(ctx context.Context) (users string, err error) {
+	err = m.send(ctx, 10*requestTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		auth := pb.NewAuthClient(cc)
+		if !m.session.MayAskAuthStatus() {
+			users, err = sumUsers(ctx, auth)
+			return err
+		}
+		status, err := auth.AuthStatus(ctx, &pb.AuthStatusRequest{})
+		users = fmt.Sprint("revision ", status.GetAuthRevision(), " ", status.GetEnabled())
+		return err
+	})
+	return users, err
+}
+
+func sumUsers(ctx context.Context, auth pb.AuthClient) (string, error) {
+	sum := sha256.New()
+	users, err := auth.UserList(ctx, &pb.AuthUserListRequest{})
+	if err != nil {
+		return "", err
+	}
+	for _, name := range users.Users {
+		user, err := auth.UserGet(ctx, &pb.AuthUserGetRequest{Name: name})
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(sum, "user %q %q\n", name, user.Roles)
+	}
+	roles, err := auth.RoleList(ctx, &pb.AuthRoleListRequest{})
+	if err != nil {
+		return "", err
+	}
+	for _, name := range roles.Roles {
+		role, err := auth.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: name})
+		if err != nil {
+			return "", err
+		}
+		role.Header = nil
+		permissions, err := proto.Marshal(role)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(sum, "role %q %x\n", name, permissions)
+	}
+	return fmt.Sprintf("sum %.16x", sum.Sum(nil)), nil
+}
