@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/rebuild"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -19,6 +20,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-status", statusOf),
 		onhost.Define("snapshot-restore", restoreOnHost),
 		onhost.Define("snapshot-unpack", unpackSnapshot),
+		onhost.Define(rebuild.Verb, rebuild.Build),
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("data-dir", datadir.Read),

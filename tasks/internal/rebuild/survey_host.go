@@ -1,0 +1,125 @@
+//go:build !companion
+
+package rebuild
+
+import (
+	"context"
+	"hash/maphash"
+	"math"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
+)
+
+// survey is what a first reading of all rows finds. It has neither names nor values, so its memory does not depend on
+// their size.
+type survey struct {
+	source
+	keys     map[[2]uint64]key // that exist, by a digest of the name
+	seeds    [2]maphash.Seed
+	replaced []int64 // for each row, the revision of the next row of its key; never if there is none. A deletion has its own
+
+	ttls       map[int64]int64 // by the ID of the lease
+	compaction int64           // the last one up to the wanted revision
+	hash       segment.Hash    // the last one that can be compared; zero if there is none
+}
+
+const never = math.MaxInt64
+
+// key is the last write of a key.
+type key struct {
+	row                     int
+	created, version, lease int64
+}
+
+func surveyRows(ctx context.Context, from source) (*survey, error) {
+	s := &survey{
+		source: from, keys: map[[2]uint64]key{}, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		ttls: map[int64]int64{}, compaction: from.compacted,
+	}
+	return s, from.read(ctx, s.addRow, s.addRecord)
+}
+
+func (s *survey) addRow(r row) error {
+	name := keyset.FindField(r.value, nameField)
+	digest := [2]uint64{maphash.Bytes(s.seeds[0], name), maphash.Bytes(s.seeds[1], name)}
+	before, existed := s.keys[digest]
+	written := key{len(s.replaced), findNumber(r.value, createdField), findNumber(r.value, versionField), findNumber(r.value, leaseField)}
+	if r.isRecorded && !follows(r, written, before, existed) {
+		return refuse(CodeOtherHistory, "the change of %s at revision %d does not follow from the earlier revisions, so the backup and the segments "+
+			"are not of one history, or a change is missing", keyset.Show(name), r.revision())
+	}
+	if existed {
+		s.replaced[before.row] = r.revision()
+	}
+	if r.isDeletion() {
+		delete(s.keys, digest)
+		s.replaced = append(s.replaced, r.revision())
+		return nil
+	}
+	s.keys[digest] = written
+	s.replaced = append(s.replaced, never)
+	return nil
+}
+
+// follows reports whether etcd can have made a change to a key that was as before.
+func follows(change row, written, before key, existed bool) bool {
+	switch {
+	case change.isDeletion():
+		return existed
+	case existed:
+		return written.created == before.created && written.version == before.version+1
+	}
+	return written.created == change.revision() && written.version == 1
+}
+
+// The fields of an mvccpb.KeyValue that are read. To unmarshal it would copy the value.
+const nameField, createdField, versionField, leaseField = 1, 2, 4, 6
+
+// findNumber returns a number in a protobuf message; zero if it has none.
+func findNumber(message []byte, field protowire.Number) int64 {
+	for len(message) > 0 {
+		number, kind, n := protowire.ConsumeField(message)
+		if n < 0 {
+			return 0
+		}
+		if number == field && kind == protowire.VarintType {
+			value, _ := protowire.ConsumeVarint(message[protowire.SizeTag(number):n]) // ConsumeField has checked it
+			return int64(value)
+		}
+		message = message[n:]
+	}
+	return 0
+}
+
+func (s *survey) addRecord(r segment.Record) (err error) {
+	switch r.Kind {
+	case segment.LeaseKind:
+		var lease segment.Lease
+		lease, err = segment.Decode[segment.Lease](r)
+		s.ttls[lease.ID] = lease.TTL
+	case segment.CompactionKind:
+		var c segment.Compaction
+		if c, err = segment.Decode[segment.Compaction](r); c.Revision <= s.wanted && c.Since <= s.wanted {
+			s.compaction = max(s.compaction, c.Revision)
+		}
+	case segment.HashKind:
+		var h segment.Hash
+		h, err = segment.Decode[segment.Hash](r)
+		backupHasItsRows := max(h.Compacted, 0) >= s.compacted && h.Revision >= s.compacted
+		if backupHasItsRows && h.Revision <= s.wanted && h.Revision > s.hash.Revision {
+			s.hash = h
+		}
+	}
+	if err != nil {
+		return refuse(CodeRecords, "%v", err)
+	}
+	return nil
+}
+
+// isKept reports whether the row with this index survives the compaction.
+func (s *survey) isKept(r row, index int) bool {
+	return r.revision() > s.compaction || s.replaced[index] > s.compaction
+}
