@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 	"github.com/etcdplay/etcdplay/tasks/internal/recorder"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -99,8 +100,12 @@ type segmentWriter struct {
 }
 
 func (w *segmentWriter) store(ctx context.Context, n segment.Name, content []byte) error {
+	return w.write(ctx, segmentFile(n), content)
+}
+
+func (w *segmentWriter) write(ctx context.Context, name string, content []byte) error {
 	c := store.Content{From: bytes.NewReader(content), Size: int64(len(content)), SHA256: fmt.Sprintf("%x", sha256.Sum256(content)), Progress: func(int64) {}}
-	return w.use(ctx, func() error { return w.writer.Write(ctx, segmentFile(n), c) })
+	return w.use(ctx, func() error { return w.writer.Write(ctx, name, c) })
 }
 
 func (w *segmentWriter) remove(ctx context.Context, n segment.Name) error {
@@ -114,11 +119,17 @@ func (w *segmentWriter) use(ctx context.Context, change func() error) (err error
 		}
 	}
 	if err = change(); err != nil {
-		_ = w.writer.Close() // the first error says more
+		w.close()
+	}
+	return err
+}
+
+func (w *segmentWriter) close() {
+	if w.writer != nil {
+		_ = w.writer.Close() // each write has reported its own error
 		w.release()
 		w.writer = nil
 	}
-	return err
 }
 
 func (w *segmentWriter) open(ctx context.Context) (err error) {
@@ -135,4 +146,24 @@ func (w *segmentWriter) open(ctx context.Context) (err error) {
 	}
 	w.writer, w.release = writer, release
 	return nil
+}
+
+// End notes in each place that the recording has ended on purpose, so that nobody is warned of a stopped recorder.
+// Any later segment revokes that. It needs only Look and Host.
+func (r Recording) End(ctx context.Context) error {
+	l, release, err := r.Look(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return errors.Join(lists.Map(l.Cluster.Backups, func(p engine.BackupPlace) error {
+		names, err := listSegments(ctx, l, p)
+		if err != nil || len(names) == 0 {
+			return err
+		}
+		w := &segmentWriter{recording: r, look: l, place: locateSegments(p, l.Cluster.Name)}
+		defer w.close()
+		ranges := segment.ListRanges(names, nil)
+		return w.write(ctx, endFile(ranges[len(ranges)-1]), []byte("The recording has ended on purpose.\n"))
+	})...)
 }

@@ -27,6 +27,13 @@ func locateSegments(p engine.BackupPlace, cluster string) engine.BackupPlace {
 // segmentFile returns the name of a segment in the place that locateSegments returns.
 func segmentFile(n segment.Name) string { return segmentFolder + "/" + n.String() }
 
+// endFile returns the name of the file which says that the recording was ended on purpose after a range.
+func endFile(r segment.Range) string {
+	return segmentFile(r.Segments[len(r.Segments)-1]) + endSuffix
+}
+
+const endSuffix = ".ended"
+
 // listSegments returns the segments of the task's cluster in a place. Other files are ignored.
 func listSegments(ctx context.Context, l engine.Look, p engine.BackupPlace) ([]segment.Name, error) {
 	r, err := store.Open(ctx, l, locateSegments(p, l.Cluster.Name))
