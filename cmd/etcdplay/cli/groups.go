@@ -25,7 +25,7 @@ type commandGroup struct {
 func commandGroups(ui *console.Console) []commandGroup {
 	return []commandGroup{
 		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Repair(ui), clustercmd.Backups(ui), keyscmd.Keys(ui)}},
-		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui, fleetcmd.PrintSchedules), fleetcmd.Fleet(ui))},
+		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui, fleetcmd.PrintSchedules), schedulecmd.Record(ui), fleetcmd.Fleet(ui))},
 		{"playbooks", "Inventories and playbook files:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
 		{"try", "Practice:", []*cobra.Command{
 			sandboxcmd.Demo(ui), rehearsecmd.Rehearse(ui), rehearsecmd.Reproduce(ui), testcmd.Test(ui),

@@ -86,9 +86,14 @@ func (s *Sender) URLs() []string {
 }
 
 // Send begins to send a notice to every URL that gets those of its event, and returns at once.
-func (s *Sender) Send(m Message) {
+func (s *Sender) Send(m Message) { s.sendTo(m.Event, m) }
+
+// SendRecovery is Send for the notice that a failure has ended. It goes to the URLs that get failures, whatever its event.
+func (s *Sender) SendRecovery(m Message) { s.sendTo("failure", m) }
+
+func (s *Sender) sendTo(event string, m Message) {
 	for _, t := range s.targets {
-		if !slices.Contains(t.On, m.Event) {
+		if !slices.Contains(t.On, event) {
 			continue
 		}
 		s.sending.Go(func() {

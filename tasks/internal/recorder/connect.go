@@ -57,6 +57,10 @@ func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) err
 			return err
 		}
 	}
+	if m.ID != r.watched {
+		r.watched = m.ID
+		r.report(Detail, "recording cluster %s from %s, after revision %d", l.Cluster.Name, m.Label(), r.spool.read().Last)
+	}
 	err = r.follow(ctx, l, m, now, onRecording)
 	if found, isBreach := errors.AsType[breach](err); isBreach {
 		r.breach = &found

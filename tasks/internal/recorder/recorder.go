@@ -94,6 +94,7 @@ type recorder struct {
 	backups   *backups
 
 	endpoints []string // of the members that were seen last
+	watched   string   // the ID of the member that was watched last
 	avoided   string   // the ID of the member whose watch has failed last
 	nextHash  time.Time
 	leases    leases
@@ -102,7 +103,7 @@ type recorder struct {
 
 // Run records until ctx ends, and then stores what it has. It returns an error only if it cannot begin.
 func Run(ctx context.Context, o Options) error {
-	o.Pace = cmp.Or(o.Pace, usualPace)
+	o.Pace = cmp.Or(o.Pace, choosePace())
 	if o.Now == nil {
 		o.Now = time.Now
 	}

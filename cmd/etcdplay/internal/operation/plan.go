@@ -31,7 +31,7 @@ func (op *Operation) Plan(ctx context.Context, progress func(runs.Event)) (p *Pl
 	}
 	op.planned = true
 	op.markLogs()
-	if !op.Dry && !op.Rehearsal && !isTrial(op.site) {
+	if !op.Dry && !op.Rehearsal && !isWatched(op.site) {
 		op.notices = op.startNotices()
 	}
 	op.followCluster(ctx)

@@ -32,11 +32,25 @@ func originOf(s site.Site) *timers.Origin {
 // isTrial reports whether etcdplay schedule tries the service. Its operator sees the result, so it sends no notices.
 func isTrial(s site.Site) bool { return s.Env[schedule.OriginVariable] == schedule.InTrial }
 
-// followCluster lets the run of a timer find the present members. One that changes the cluster needs their
+// RecorderVariable is set for the backup that a recorder takes. It has the ID and the endpoints of the recorded
+// cluster, separated by spaces.
+const RecorderVariable = "ETCDPLAY_RECORDER"
+
+// isWatched reports whether another process reports how this one ends, so that it sends no notices.
+func isWatched(s site.Site) bool { return isTrial(s) || s.Env[RecorderVariable] != "" }
+
+// followCluster lets the run of a timer or a recorder find the present members. One that changes the cluster needs their
 // hosts too, so it keeps to its inventory.
 func (op *Operation) followCluster(ctx context.Context) {
+	if runs.ChangesCluster(op.Program) {
+		return
+	}
+	if recorded := strings.Fields(op.site.Env[RecorderVariable]); len(recorded) > 1 {
+		op.Program.Cluster.ID, op.Program.Cluster.Endpoints = recorded[0], recorded[1:]
+		return
+	}
 	o := originOf(op.site)
-	if o == nil || o.Cluster != op.Program.Cluster.Name || runs.ChangesCluster(op.Program) {
+	if o == nil || o.Cluster != op.Program.Cluster.Name {
 		return
 	}
 	followed, err := o.Follow(op.Program.Cluster, op.state, func(id string, endpoints []string) world.Cluster {

@@ -58,7 +58,7 @@ func describeFirstError(err error) string {
 func (op *Operation) reportUnopened(s site.Site, err error) {
 	if op.Binding == nil {
 		ReportUnopened(s, op.Playbook, op.Target, err)
-	} else if s.Ask == nil && !isTrial(s) {
+	} else if s.Ask == nil && !isWatched(s) {
 		s.View.Findings(op.startNotices().finish(err), nil)
 	}
 }
@@ -80,7 +80,7 @@ func ReportKill(s site.Site) {
 
 // sendFailure sends a notice that belongs to no run, and waits until it is delivered.
 func sendFailure(s site.Site, notices []engine.Notice, m notify.Message) {
-	if isTrial(s) {
+	if isWatched(s) {
 		return
 	}
 	scrub := &runs.Scrubber{}

@@ -1,5 +1,5 @@
-// Package schedulecmd has the command that runs a playbook every night, by a timer of systemd. It must not know the
-// text of the units: package schedule has that.
+// Package schedulecmd has the command that runs a playbook every night, by a timer of systemd, and the command that
+// records a continuous backup. It must not know the text of the units: package schedule has that.
 package schedulecmd
 
 import (

@@ -26,7 +26,7 @@ func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref str
 	s := operation.SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	o := &timers.Origin{
 		Playbook: job.Playbook, Cluster: job.Cluster, On: f.on, Arguments: []string{ref, "--on", f.on},
-		ClusterID: clusterID, Endpoints: s.Cluster.Endpoints, Digests: s.Digests(keepsBackups),
+		ClusterID: clusterID, Endpoints: s.Cluster.Endpoints, Spares: listSpares(op), Digests: s.Digests(keepsBackups),
 	}
 	o.Machine, o.Inventory = s.Locate()
 	add := func(flag, value string) {
@@ -42,12 +42,17 @@ func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref str
 	for _, v := range f.Vars {
 		add("--var", v)
 	}
+	return o
+}
+
+// listSpares returns the client URLs of the hosts that belong to no cluster.
+func listSpares(op *operation.Binding) (urls []string) {
 	for _, h := range op.Program.Hosts {
 		if !slices.ContainsFunc(op.Bound.Clusters, func(c engine.Cluster) bool { return slices.Contains(c.Members, h.Name) }) {
-			o.Spares = append(o.Spares, h.Member.ClientURLs...)
+			urls = append(urls, h.Member.ClientURLs...)
 		}
 	}
-	return o
+	return urls
 }
 
 // readIfThere returns nil for a file that does not exist.

@@ -17,6 +17,7 @@ type observation struct {
 	Origin    string   `json:"origin"` // its digest: an updated timer begins anew
 	ID        string   `json:"id"`
 	Endpoints []string `json:"endpoints"`
+	Names     []string `json:"names,omitempty"` // of the members
 }
 
 // Survey asks endpoints for the cluster with this ID; "" means any.
@@ -30,12 +31,7 @@ type Survey func(id string, endpoints []string) world.Cluster
 // the same cluster ID. A new ID, as after a restore, is accepted only from the members of the last time,
 // and only if the inventory states none. If the cluster is not found, the result has these members.
 func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.Cluster, error) {
-	file := filepath.Join(state, "members.json")
-	last := observation{Origin: conn.HashText(o.Text()), ID: o.ClusterID, Endpoints: c.Endpoints}
-	var kept observation
-	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &kept) == nil && kept.Origin == last.Origin {
-		last = kept
-	}
+	last := o.readObservation(c, state)
 	id := cmp.Or(c.ID, last.ID)
 	found := survey(id, last.Endpoints)
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(last.Endpoints, c.Endpoints, o.Spares))))
@@ -51,6 +47,7 @@ func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.C
 	}
 	now := observation{Origin: last.Origin, ID: found.ID}
 	for _, m := range found.Members {
+		now.Names = append(now.Names, m.Name)
 		switch {
 		case m.Endpoint != "": // what it advertises may not be reachable from here
 			now.Endpoints = append(now.Endpoints, m.Endpoint)
@@ -64,7 +61,40 @@ func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.C
 	}
 	now.Endpoints = slices.Compact(slices.Sorted(slices.Values(now.Endpoints)))
 	c.ID, c.Endpoints = now.ID, now.Endpoints
-	return c, now.write(file)
+	return c, now.write(filepath.Join(state, observationFile))
+}
+
+// FollowRestores is Follow for a recorder, which has to go on after a restore although nobody has corrected the inventory
+// yet. So it also accepts a new ID instead of a stated one, but only after it has seen the stated cluster itself, and only
+// if each member of the new cluster has the name of a member of the last time.
+func (o *Origin) FollowRestores(c engine.Cluster, state string, survey Survey) (engine.Cluster, error) {
+	last := o.readObservation(c, state)
+	if c.ID == "" || len(last.Names) == 0 {
+		return o.Follow(c, state, survey)
+	}
+	isStranger := func(m world.Member) bool { return !slices.Contains(last.Names, m.Name) }
+	c.ID = ""
+	c, err := o.Follow(c, state, func(id string, endpoints []string) world.Cluster {
+		found := survey(id, endpoints)
+		if id == "" && slices.ContainsFunc(found.Members, isStranger) {
+			return world.Cluster{}
+		}
+		return found
+	})
+	c.ID = cmp.Or(c.ID, last.ID) // if it was not found, nothing else is taken for it
+	return c, err
+}
+
+const observationFile = "members.json"
+
+// readObservation returns what the state folder has for this origin, or else what was known at its installation.
+func (o *Origin) readObservation(c engine.Cluster, state string) observation {
+	first := observation{Origin: conn.HashText(o.Text()), ID: o.ClusterID, Endpoints: c.Endpoints}
+	var kept observation
+	if text, err := os.ReadFile(filepath.Join(state, observationFile)); err == nil && json.Unmarshal(text, &kept) == nil && kept.Origin == first.Origin {
+		return kept
+	}
+	return first
 }
 
 func serves(c world.Cluster) bool { return c.Known && c.Budget().Healthy > 0 }
