@@ -18,6 +18,7 @@ type Contents struct {
 	ClusterID string // as the inventory states it; "" if it does not
 	Place     engine.BackupPlace
 	Backups   []Backup // newest first
+	Ranges    []Range  // of a continuous backup, the newest last
 	Err       error    // the place could not be read
 }
 
@@ -31,9 +32,13 @@ func ReadPlaces(ctx context.Context, l engine.Look) []Contents {
 	return lists.MapParallel(l.Cluster.Backups, func(p engine.BackupPlace) Contents {
 		start := time.Now()
 		found, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
+		var ranges []Range
+		if err == nil {
+			ranges, err = readRanges(ctx, l, p, found)
+		}
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = engine.Tag(fmt.Errorf("backup destination %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
 		}
-		return Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Err: err}
+		return Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Ranges: ranges, Err: err}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
@@ -24,7 +25,8 @@ func Prune() *engine.Type {
 		Doc: "Applies retention: permanently deletes the cluster's old backups from a backup destination. " +
 			"The argument keep of the inventory's backup block sets how many backups are kept. The newest verified backup is always kept. " +
 			"Nothing is deleted unless the backup named in stored exists and is complete, so a failed backup never costs an older one. " +
-			"A backup that is empty or much smaller never displaces a good one. Unfinished uploads are deleted after a week. " +
+			"A backup that is empty or much smaller never displaces a good one. The segments of a continuous backup are deleted with the backup before them. " +
+			"Unfinished uploads are deleted after a week. " +
 			"Complete objects without a record, and files that etcdplay did not write, are never deleted.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Adapts: true, Independent: true, Timeout: 10 * time.Minute,
 		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
@@ -51,6 +53,7 @@ type pruneState struct {
 	Kept    int       `json:"kept"`    // how many backups there are without them, Stored included
 	// Leftovers is old empty objects without a record, of runs that were interrupted.
 	Leftovers []string `json:"leftovers"`
+	Segments  int      `json:"segments,omitempty"` // how many of a continuous backup go too
 }
 
 // expired is a backup to delete.
@@ -90,6 +93,11 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	if p.Keep == (engine.BackupKeep{}) {
 		return s, nil
 	}
+	segments, err := listExpiredSegments(ctx, l, p, all, s.Expired)
+	if err != nil {
+		return s, err
+	}
+	s.Segments = len(segments)
 	files, err := listFiles(ctx, l, a.Place)
 	s.Leftovers = lists.Map(findLeftovers(files, files, l.Cluster.Name, stored), func(f store.File) string { return f.Name })
 	return s, err
@@ -156,6 +164,9 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 	if n := len(s.Expired); n > 0 {
 		what = append(what, fmt.Sprintf("%d of %d backups", n, n+s.Kept))
 	}
+	if s.Segments > 0 {
+		what = append(what, prose.Count(s.Segments, "segment"))
+	}
 	if n := len(s.Leftovers); n > 0 {
 		what = append(what, fmt.Sprintf("leftovers of interrupted runs (%d)", n))
 	}
@@ -184,7 +195,10 @@ func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) 
 		return pruneResults{}, engine.Definite(err)
 	}
 	defer w.Close()
-	err = removeBackups(ctx, h, w, s.Expired)
+	if s.Segments > 0 {
+		err = removeSegments(ctx, h, p, s.Expired)
+	}
+	err = errors.Join(err, removeBackups(ctx, h, w, s.Expired))
 	if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {
 		return pruneResults{}, cmp.Or(err, ctx.Err())
 	}

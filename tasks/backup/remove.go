@@ -50,6 +50,8 @@ type removeState struct {
 	Bytes   int64           `json:"bytes"`   // of their objects
 	Kept    int             `json:"kept"`
 	Details []engine.Detail `json:"details"` // for the plan
+	// Segments is how many of a continuous backup go too.
+	Segments int `json:"segments,omitempty"`
 	// Problem says why nothing may be deleted, and Help what to do then.
 	Problem string `json:"problem"`
 	Help    string `json:"help"`
@@ -106,7 +108,14 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeSt
 		s.Details = append(s.Details, engine.Detail{Name: b.Name, Value: strings.TrimPrefix(b.describe(), b.Name+" ")})
 	}
 	s.Kept = len(all) - len(old)
-	return s, nil
+	if len(old) == 0 {
+		return s, nil
+	}
+	segments, err := listExpiredSegments(ctx, l, p, all, s.Expired)
+	if s.Segments = len(segments); s.Segments > 0 {
+		s.Details = append(s.Details, engine.Detail{Name: "segments", Value: fmt.Sprintf("%d of the continuous backup, which no other backup needs", s.Segments)})
+	}
+	return s, err
 }
 
 func isGood(b Backup) bool { return b.Trial != nil && b.SmallerThan == nil }
@@ -205,7 +214,10 @@ func applyRemove(ctx context.Context, h engine.Hands, a removeArgs, s removeStat
 		return removeResults{}, engine.Definite(err)
 	}
 	defer w.Close()
-	return s.results(), removeBackups(ctx, h, w, s.Expired)
+	if s.Segments > 0 {
+		err = removeSegments(ctx, h, p, s.Expired)
+	}
+	return s.results(), errors.Join(err, removeBackups(ctx, h, w, s.Expired))
 }
 
 func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before removeState) (engine.Settlement, removeResults, error) {

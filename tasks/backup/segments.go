@@ -36,19 +36,26 @@ const endSuffix = ".ended"
 
 // listSegments returns the segments of the task's cluster in a place. Other files are ignored.
 func listSegments(ctx context.Context, l engine.Look, p engine.BackupPlace) ([]segment.Name, error) {
+	names, _, err := listSegmentFolder(ctx, l, p)
+	return names, err
+}
+
+// listSegmentFolder is listSegments that also returns the names of the other files.
+func listSegmentFolder(ctx context.Context, l engine.Look, p engine.BackupPlace) (names []segment.Name, others []string, err error) {
 	r, err := store.Open(ctx, l, locateSegments(p, l.Cluster.Name))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer r.Close()
 	files, err := r.List(ctx, segmentFolder+"/")
-	var names []segment.Name
 	for _, f := range files {
 		if n, ok := segment.ParseName(path.Base(f.Name)); ok {
 			names = append(names, n)
+		} else {
+			others = append(others, f.Name)
 		}
 	}
-	return names, err
+	return names, others, err
 }
 
 // listBases returns the complete backups among all that are in a place.

@@ -26,6 +26,7 @@ func Types() []*engine.Type {
 		Remove(),
 		Done(),
 		Fetch(),
+		recordedType(),
 	}
 }
 

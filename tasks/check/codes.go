@@ -72,6 +72,8 @@ var codes = []Code{
 	{"timer-off", "A timer of etcdplay is installed, but not active. Its playbook is not run.", ""},
 	{"timer-failed", "The last scheduled run has failed.", ""},
 	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or there is none.", ""},
+	{"recording-stopped", "A continuous backup has stored nothing for three minutes: its recorder has stopped or lags, or cannot reach the destination.", ""},
+	{"recording-unusable", "The newest segments of a continuous backup cannot be restored, because they have no backup to begin with.", ""},
 	{"backups-unread", "A backup destination could not be read, so its backups could not be checked.", ""},
 	{"database-near-quota", "A database is near its quota. When it reaches it, the cluster refuses writes.", "etcdDatabaseQuotaLowSpace"},
 	{"no-compaction", "The history of the keys grows, and neither etcd nor a client is seen to compact it. It will fill the database, and then the cluster refuses writes.", ""},

@@ -74,6 +74,14 @@ func (f *fixture) addBackup(revision int64) {
 	f.Backups = []facts.Destination{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
 }
 
+// addRecording adds a range of a continuous backup that has ended a minute later than the one before it. With an empty
+// name, it has no backup.
+func (f *fixture) addRecording(backupName string, last int64) {
+	d := &f.Backups[0]
+	until := now.Add(time.Duration(len(d.Ranges)-2) * time.Minute)
+	d.Ranges = append(d.Ranges, backup.Range{ClusterID: "c1", Backup: backupName, LastRevision: last, From: until, Until: until})
+}
+
 // tie lets a and b have different data. c has a damaged WAL, and its database has outvoted these members.
 func (f *fixture) tie(outvoted ...string) {
 	f.fail(2).Problem = "cannot read the log"
@@ -391,6 +399,27 @@ func TestDiagnosis(t *testing.T) {
 			change: func(f *fixture) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
 			want:   "restore-v3 snapshot=latest",
 		},
+		"the survivor has less than is recorded": {
+			change: func(f *fixture) {
+				d := f.cutPower()
+				damage(d[0])
+				damage(d[1])
+				f.wait(2)
+				f.addBackup(30)
+				f.addRecording("night", 70)
+			},
+			want: "restore-v3 at=latest",
+		},
+		"a segment is missing": {
+			members: 1, want: "restore-v3 at=40",
+			change: func(f *fixture) {
+				damage(f.cutPower()[0])
+				f.addBackup(30)
+				f.addRecording("night", 40)
+				f.addRecording("", 60)
+			},
+		},
+		"the recorder has seen writes after the survey": {change: func(f *fixture) { f.addBackup(30); f.addRecording("night", 70000) }},
 		"the backup is too new for a program": {
 			members: 1, want: "program a",
 			change: func(f *fixture) {

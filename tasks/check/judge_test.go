@@ -526,6 +526,23 @@ func TestJudge(t *testing.T) {
 			},
 			want: "warning backup-small cluster", cause: "has 0 keys, and old before it has 10.",
 		},
+		"recording":           {change: func(f *fixture) { f.addRange(backup.Range{Backup: "b", Until: now.Add(-2 * time.Minute)}) }},
+		"recording was ended": {change: func(f *fixture) { f.addRange(backup.Range{Backup: "b", Ended: true}) }},
+		"recording begins":    {change: func(f *fixture) { f.addRange(backup.Range{From: now.Add(-time.Minute), Until: now}) }},
+		"recording stopped": {
+			change: func(f *fixture) {
+				f.addRange(backup.Range{Backup: "b", LastRevision: 9, Until: now.Add(-4 * time.Minute)})
+			},
+			want: "warning recording-stopped cluster", cause: "The continuous backup in nas ended 4 minutes ago, at revision 9.",
+		},
+		"recording in the future": {
+			change: func(f *fixture) { f.addRange(backup.Range{Backup: "b", Until: now.Add(time.Hour)}) },
+			want:   "warning recording-stopped cluster", cause: "a clock is wrong",
+		},
+		"recording without a backup": {
+			change: func(f *fixture) { f.addRange(backup.Range{From: now.Add(-time.Hour), Until: now}) },
+			want:   "warning recording-unusable cluster", cause: "no backup is among them", command: "etcdplay run backup",
+		},
 		"unread backups": {
 			change: func(f *fixture) { f.addBackups("offsite", 0, errors.New("bucket x: 503\nslow down")) },
 			want:   "warning backups-unread cluster", cause: "Backups could not be read: bucket x: 503 slow down.", command: "etcdplay backups",
@@ -583,6 +600,12 @@ func (f *fixture) addBackups(place string, age time.Duration, err error) {
 		b.Backups = []backup.Backup{{State: backup.Complete, Record: backup.Record{Taken: now.Add(-age)}}}
 	}
 	f.Backups = append(f.Backups, b)
+}
+
+func (f *fixture) addRange(r backup.Range) {
+	f.addBackups("nas", time.Hour, nil)
+	r.Place = "nas"
+	f.Backups[0].Ranges = []backup.Range{r}
 }
 
 func (f *fixture) addClocks(d time.Duration) {

@@ -40,8 +40,29 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 			}
 			g.set(one.name, one.help, value, labels...)
 		}
+		const recorded = "recorded_timestamp_seconds"
+		until, isRecorded := findRecorded(x)
+		if x.Err != nil {
+			until = gaugeOf(before["etcdplay_backup_"+recorded], x.Cluster, x.Place.Name)
+			isRecorded = until > 0
+		}
+		if isRecorded {
+			g.set(recorded, "The last moment that the continuous backup can restore, as Unix time; 0 if there is none.", until, labels...)
+		}
 	}
 	return g.write(file)
+}
+
+// findRecorded returns the last moment that a place can restore from segments. isRecorded is false if no recorder is
+// meant to store any there.
+func findRecorded(place backup.Contents) (until float64, isRecorded bool) {
+	if len(place.Ranges) == 0 || place.Ranges[len(place.Ranges)-1].Ended {
+		return 0, false
+	}
+	if r := backup.NewestRestorable(place.Ranges, ""); r != nil {
+		until = float64(r.Until.Unix())
+	}
+	return until, true
 }
 
 // withEarlierPlaces gives a cluster whose file cannot be read the places that it has in earlier metrics.

@@ -9,7 +9,7 @@ import (
 // upkeep are the codes of warnings that say nothing about what happens if a member fails.
 var upkeep = []string{
 	"backup-old", "backup-small", "backups-unread", "database-fragmented", "even-voters", "initial-cluster-state-new", "no-compaction",
-	"version-blocks-upgrade", "version-ended", "version-insecure", "version-loses-data",
+	"recording-stopped", "recording-unusable", "version-blocks-upgrade", "version-ended", "version-insecure", "version-loses-data",
 	"commit-slow", "cpu-short", "disk-busy", "fsync-slow", "leader-changes", "peers-slow", "requests-slow", // of a busy machine
 }
 

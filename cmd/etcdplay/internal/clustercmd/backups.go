@@ -31,6 +31,7 @@ func Backups(ui *console.Console) *cobra.Command {
 		Short: "list the backups of all clusters, newest first",
 		Long: `Lists the backups in the inventory's backup destinations, newest first. Nothing is
 changed. A backup is "verified" if it passed a test restore before it was stored.
+With a continuous backup, it also lists the ranges of time that can be restored.
 
 With several clusters, it prints one table with the newest good backup of each
 cluster, worst first; --verbose also lists all backups.
@@ -122,8 +123,12 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 				"To include them, set kubernetes_files = true in an encrypted backup block."
 		}
 	}
-	if len(all) > 0 {
-		ui.Result(ui.Screen.Paint.Backups(all, time.Now())+"\n"+next+"\n", render.BackupRecords(all)...)
+	if slices.ContainsFunc(places, func(p backup.Contents) bool { return backup.NewestRestorable(p.Ranges, "") != nil }) {
+		next += "\nTo replace all data with that of a recorded moment: " + selectionOf(ui, inv, cluster.Name).Command("run", "restore-v3", "--var", "at=TIME")
+	}
+	now := time.Now()
+	if ranges := ui.Screen.Paint.Ranges(places, now); len(all) > 0 || ranges != "" {
+		ui.Result(ui.Screen.Paint.Backups(all, now)+ranges+"\n"+next+"\n", append(render.BackupRecords(all), render.RangeRecords(places, now)...)...)
 	} else if len(failed) == 0 {
 		ui.Remark(next + "\n")
 	}

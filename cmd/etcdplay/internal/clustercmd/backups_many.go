@@ -42,9 +42,9 @@ func listManyBackups(ctx context.Context, m *manyClusters, textfile string) erro
 	}
 	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
 	if ui.JSON {
-		ui.Result("", render.BackupRecords(all)...)
+		ui.Result("", append(render.BackupRecords(all), render.RangeRecords(places, now)...)...)
 	} else if ui.Screen.Paint.Verbose && len(all) > 0 {
-		ui.Result(ui.Screen.Paint.Backups(all, now) + "\n")
+		ui.Result(ui.Screen.Paint.Backups(all, now) + ui.Screen.Paint.Ranges(places, now) + "\n")
 	}
 	o := render.BackupsOverview(places, now, func(cluster string) string { return m.adviseFor(cluster, "backups") })
 	ui.Result(ui.Screen.Paint.Overview(o), o.Records()...)

@@ -30,6 +30,9 @@ func (j *judge) classify() recovery.State {
 		machine := &recovery.Machine{Role: recovery.Backup, Host: recovery.Absent, Copy: world.Remains{Readable: true}}
 		if b.ClusterID == j.ID { // else its revision is of another history
 			machine.Copy.Revision = b.Revision
+			if r := j.findRecording(b); r != nil {
+				machine.Copy.Revision = r.LastRevision
+			}
 		}
 		s.Machines = append(s.Machines, machine)
 	}

@@ -2,6 +2,8 @@ package diagnose
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/tasks/backup"
@@ -41,4 +43,58 @@ func (j *judge) judgeBackups() {
 	if len(old.Overdue) > 0 || len(old.Empty) > 0 || len(old.Foreign) > 0 {
 		j.add(Warning, "backup-old", wholeCluster, old).show(j.newRemedy(LosesNothing, "backup"))
 	}
+	j.judgeRecording()
+}
+
+// firstBackupPatience is how long a recorder may need for the backup with which a range begins.
+const firstBackupPatience = 15 * time.Minute
+
+// judgeRecording judges the newest range of a continuous backup in each destination. No recorder can work without a quorum.
+func (j *judge) judgeRecording() {
+	var stopped, unusable []backup.Range
+	for _, d := range j.Backups {
+		if len(d.Ranges) == 0 || !j.HasQuorum() {
+			continue
+		}
+		switch newest := d.Ranges[len(d.Ranges)-1]; {
+		case newest.Ended:
+		case newest.IsStale(j.Now):
+			stopped = append(stopped, newest)
+		case newest.Backup == "" && j.Now.Sub(newest.From) > firstBackupPatience:
+			unusable = append(unusable, newest)
+		}
+	}
+	if len(stopped) > 0 {
+		j.add(Warning, "recording-stopped", wholeCluster, RecordingStopped{stopped})
+	}
+	if len(unusable) > 0 {
+		j.add(Warning, "recording-unusable", wholeCluster, RecordingUnusable{unusable}).show(j.newRemedy(LosesNothing, "backup"))
+	}
+}
+
+// findRecording returns the range of a continuous backup that goes furthest beyond a backup; nil if none does. It is also
+// nil beside a quorum: the cluster was asked before the destinations, so a recorder may seem to be ahead of it.
+func (j *judge) findRecording(b *backup.Backup) (furthest *backup.Range) {
+	if b == nil || j.HasQuorum() {
+		return nil
+	}
+	revision := b.Revision
+	for _, d := range j.Backups {
+		r := backup.NewestRestorable(d.Ranges, b.ClusterID)
+		if r != nil && r.LastRevision > revision && r.Until.After(b.Taken) {
+			furthest, revision = r, r.LastRevision
+		}
+	}
+	return furthest
+}
+
+// nameEnd returns the value of the variable at for the end of a range. That is latest unless later revisions are
+// recorded, which cannot be restored.
+func (j *judge) nameEnd(end *backup.Range) string {
+	for _, d := range j.Backups {
+		if slices.ContainsFunc(d.Ranges, func(r backup.Range) bool { return r.Until.After(end.Until) && r.LastRevision != end.LastRevision }) {
+			return fmt.Sprint(end.LastRevision)
+		}
+	}
+	return "latest"
 }

@@ -310,6 +310,10 @@ type (
 	BackupsUnread struct{ Why string }
 	// BackupSmall is much smaller than the backup before it.
 	BackupSmall struct{ Backup *backup.Backup }
+	// RecordingStopped has the newest range of each destination in which a continuous backup no longer grows.
+	RecordingStopped struct{ Ranges []backup.Range }
+	// RecordingUnusable has the newest range of each destination in which that has no backup to begin with.
+	RecordingUnusable struct{ Ranges []backup.Range }
 	// BackupsOld has the destinations without a recent backup of the cluster.
 	BackupsOld struct {
 		ClusterID      string

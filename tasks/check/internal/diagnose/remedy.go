@@ -28,9 +28,10 @@ type Remedy struct {
 	Host     string
 	Revision int64 // of the database on Host
 	Backup   *backup.Backup
-	AtRisk   []string // the hosts with writes that the leader may overwrite after a start
-	Lost     []string // the hosts that a new cluster does without
-	Emptied  []string // the hosts that have lost their data at the same time
+	Recorded *backup.Range // whose end is restored; nil if only Backup is
+	AtRisk   []string      // the hosts with writes that the leader may overwrite after a start
+	Lost     []string      // the hosts that a new cluster does without
+	Emptied  []string      // the hosts that have lost their data at the same time
 }
 
 // Cost is what a remedy stops or loses.

@@ -85,14 +85,19 @@ func (j *judge) restorePresent(vars ...string) Remedy {
 	return j.newRecovery(LosesWritesSinceSnapshot, "restore-v3", append(vars, "even_if_healthy=true")...)
 }
 
-// newRestore is newRemedy for the restore of a backup, which the playbook finds by name. See newRecovery.
+// newRestore is newRemedy for the restore of a backup, which the playbook finds by name, or of the recorded revisions
+// after it. See newRecovery.
 func (j *judge) newRestore(cost Cost, b *backup.Backup, name string, vars ...string) Remedy {
-	vars = append([]string{"snapshot=" + name}, vars...)
+	source, recorded := "snapshot="+name, j.findRecording(b)
+	if recorded != nil {
+		source = "at=" + j.nameEnd(recorded)
+	}
+	vars = append([]string{source}, vars...)
 	if b.HasAlarm {
 		vars = append(vars, "even_if_alarm=true")
 	}
 	r := j.newRemedy(cost, "restore-v3", vars...)
-	r.Backup = b
+	r.Backup, r.Recorded = b, recorded
 	return r
 }
 

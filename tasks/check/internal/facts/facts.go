@@ -50,12 +50,13 @@ type Destination struct {
 	Name    string
 	MaxAge  time.Duration // zero if backups may have any age
 	Backups []backup.Backup
-	Unread  string // the error, if it could not be read
+	Ranges  []backup.Range `json:",omitempty"` // of a continuous backup, the newest last
+	Unread  string         // the error, if it could not be read
 }
 
 // NewDestination leaves out how the destination is reached.
 func NewDestination(c backup.Contents) Destination {
-	d := Destination{Name: c.Place.Name, MaxAge: c.Place.MaxAge, Backups: c.Backups}
+	d := Destination{Name: c.Place.Name, MaxAge: c.Place.MaxAge, Backups: c.Backups, Ranges: c.Ranges}
 	if c.Err != nil {
 		d.Unread = c.Err.Error()
 	}

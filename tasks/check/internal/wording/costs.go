@@ -69,6 +69,9 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 	case diagnose.SetsUninspectedDataAside:
 		return "The data on " + r.Host + " is set aside."
 	case diagnose.LosesWritesSinceBackup:
+		if r.Recorded != nil {
+			return fmt.Sprintf("You lose all writes after %s, where the continuous backup ends with revision %d.", r.Recorded.Until.UTC().Format(time.DateTime), r.Recorded.LastRevision) + typed
+		}
 		return fmt.Sprintf("You lose all writes that are not in the backup of %s, which has revision %d.", r.Backup.Taken.UTC().Format(time.DateTime), r.Backup.Revision) + typed
 	case diagnose.LosesWritesBeyondDatabase:
 		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) + "." + typed

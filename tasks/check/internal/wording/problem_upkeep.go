@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 )
 
@@ -33,6 +36,14 @@ func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 		return say("The newest "+p.Backup.SizeWarning()+".",
 			"If the keys were deleted by mistake, the playbook restore-keys brings them back; the larger backup is kept. "+
 				"Otherwise no action is needed: the warning clears after a week in which the cluster has keys.", w.etcdplay("backups")...)
+	case diagnose.RecordingStopped:
+		return say(w.describeStoppedRecording(p.Ranges)+" Later writes would be lost with the cluster, unless a backup has them.",
+			"Start the recorder, and read its log: it may be unable to reach the cluster or the destination. "+
+				"If you have stopped it on purpose, end the recording with "+advice.Inline("record", "--end")+".")
+	case diagnose.RecordingUnusable:
+		return say(strings.Join(lists.Map(p.Ranges, func(r backup.Range) string {
+			return fmt.Sprintf("The revisions after %d are recorded in %s, but cannot be restored, since no backup is among them. They begin there because %s.", r.FirstRevision, r.Place, r.Cause)
+		}), " "), "Take a backup now, and find out in the recorder's log why it has not taken one.")
 	case diagnose.BackupsOld:
 		return describeOldBackups(p)
 	case diagnose.TimerOutdated:
@@ -77,6 +88,15 @@ func (w Writer) describeUpgrade(target string) string {
 		return "Upgrade " + strings.Replace(manager, "kubeadm", "Kubernetes, with kubeadm upgrade,", 1) + " to a version that includes etcd " + target + " or later."
 	}
 	return "Upgrade to " + target + ", one member at a time." + w.pause()
+}
+
+func (w Writer) describeStoppedRecording(ranges []backup.Range) string {
+	return strings.Join(lists.Map(ranges, func(r backup.Range) string {
+		if r.Until.After(w.Now) {
+			return fmt.Sprintf("The continuous backup in %s ends in the future, at %s, so a clock is wrong, and it is not known whether the recorder runs.", r.Place, r.Until.Format(time.DateTime))
+		}
+		return fmt.Sprintf("The continuous backup in %s ended %s, at revision %d.", r.Place, ago(w.Now.Sub(r.Until)), r.LastRevision)
+	}), " ")
 }
 
 func describeOldBackups(p diagnose.BackupsOld) *Text {

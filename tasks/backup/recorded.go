@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+)
+
+func recordedType() *engine.Type {
+	return engine.Define(engine.Spec[recordedArgs, recordedState, recordedResults]{
+		Name: "etcd_backup_recorded",
+		Doc: "Waits up to 20 seconds until a continuous backup has stored a revision, and warns if it has not. Use it before a compaction, " +
+			"which opens a gap if it removes revisions that are not recorded. It never fails, and does nothing if the cluster is not recorded.",
+		Effect: engine.Read, Where: engine.Controller, Volatile: true, Usual: engine.Usual{Seconds: 0.1},
+		Observe: observeRecorded, Report: reportRecorded, Plan: planRecorded,
+	})
+}
+
+type recordedArgs struct {
+	Revision int64 `play:"revision,required" doc:"The revision that should be stored."`
+}
+
+type recordedResults struct {
+	Warning string `play:"warning" doc:"What a compaction would cost the continuous backup; empty if the revision is stored, or the cluster is not recorded."`
+}
+
+type recordedState struct {
+	Behind  *Range // the recording that has got furthest, if it lacks the revision
+	IsStale bool
+	Unread  string // why a place was not read, if no other has a recording
+}
+
+const (
+	recordedPatience    = 20 * time.Second // two segments
+	recordedReadTimeout = 3 * time.Second  // a full database is an emergency, which a backup destination must not prolong
+)
+
+func observeRecorded(ctx context.Context, l engine.Look, a recordedArgs) (recordedState, error) {
+	s := readRecorded(ctx, l, a)
+	isRun := l.Warn != nil
+	for limit := time.Now().Add(recordedPatience); isRun && s.Behind != nil && !s.IsStale && time.Now().Before(limit); {
+		l.Say("waiting until the recorder has stored revision %d", a.Revision)
+		if !engine.Sleep(ctx, time.Second) {
+			return s, ctx.Err()
+		}
+		s = readRecorded(ctx, l, a)
+	}
+	if warning := reportRecorded(a, s).Warning; isRun && warning != "" {
+		l.Warn("The continuous backup may get a gap", engine.Capitalize(warning)+".")
+	}
+	return s, nil
+}
+
+func readRecorded(ctx context.Context, l engine.Look, a recordedArgs) (s recordedState) {
+	ctx, cancel := context.WithTimeout(ctx, recordedReadTimeout)
+	defer cancel()
+	var unread []string
+	places := lists.MapParallel(l.Cluster.Backups, func(p engine.BackupPlace) (c Contents) {
+		c.Ranges, c.Err = readRanges(ctx, l, p, nil)
+		return c
+	})
+	for _, c := range places {
+		if c.Err != nil {
+			unread = append(unread, oneLine(c.Err))
+		}
+		ranges := c.Ranges
+		if len(ranges) == 0 || ranges[len(ranges)-1].Ended {
+			continue
+		}
+		newest := ranges[len(ranges)-1]
+		if s.Behind == nil || newest.Until.After(s.Behind.Until) {
+			s.Behind, s.IsStale = &newest, newest.IsStale(time.Now())
+		}
+	}
+	switch {
+	case s.Behind == nil:
+		s.Unread = strings.Join(unread, "; ")
+	case s.Behind.LastRevision >= a.Revision:
+		s.Behind = nil
+	}
+	return s
+}
+
+func reportRecorded(a recordedArgs, s recordedState) recordedResults {
+	if s.Behind == nil {
+		return recordedResults{}
+	}
+	return recordedResults{Warning: fmt.Sprintf("the continuous backup in %s ends at revision %d, of %s. Unless its recorder catches up before a "+
+		"compaction to revision %d, the revisions between them cannot be restored any more, and the recorder has to take a new backup",
+		s.Behind.Place, s.Behind.LastRevision, showTime(s.Behind.Until), a.Revision)}
+}
+
+func planRecorded(p engine.Planning, a recordedArgs, s recordedState) (engine.Planned, recordedResults) {
+	planned, results := engine.Planned{Summary: "whether a continuous backup has stored the revision"}, reportRecorded(a, s)
+	switch {
+	case s.IsStale && results.Warning != "":
+		planned.Warnings = engine.Diagnostics{{Severity: engine.Warning, Summary: "The continuous backup may get a gap", Detail: engine.Capitalize(results.Warning) + "."}}
+	case results.Warning != "":
+		planned.Evidence, planned.Summary = true, fmt.Sprintf("waits up to %s until the recorder has stored revision %d", recordedPatience, a.Revision)
+	case s.Unread != "":
+		planned.Evidence = true
+		plans.AddDetails(&planned, "note", []string{"it is not known whether the cluster is recorded: " + s.Unread})
+	}
+	return planned, results
+}
