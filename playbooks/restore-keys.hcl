@@ -25,9 +25,20 @@ variable "from" {
   description = "A revision of the cluster, or deletion@REVISION from `etcdplay keys deleted`. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the absolute path of a snapshot or a data directory, or HOST:/PATH. A backup or a path may end with @REVISION. Default: the only deletion or backup that has missing keys; if there are several, you choose."
 }
 
+variable "at" {
+  type        = string
+  default     = null
+  description = "A moment of a continuous backup, instead of from: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z."
+}
+
 variable "overwrite" {
   default     = false
   description = "Also restore the keys that have another value now. This needs a typed confirmation."
+}
+
+locals {
+  # A sandbox has no backups, so rehearse builds the snapshot of the moment first, and passes its path as at.
+  is_built = run.rehearsal && var.from == null && startswith(coalesce(var.at, "latest"), "/")
 }
 
 phase "restore" {
@@ -35,7 +46,8 @@ phase "restore" {
 
   task "etcd_keys_compare" "compare" {
     prefix    = var.prefix
-    from      = var.from
+    from      = local.is_built ? var.at : var.from
+    at        = local.is_built ? null : var.at
     overwrite = var.overwrite
   }
 

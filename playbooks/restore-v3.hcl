@@ -19,7 +19,13 @@ headline {
 variable "snapshot" {
   type        = string
   default     = null
-  description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or the absolute path of a snapshot, on this machine or on the host in snapshot_on. Default: a new snapshot is taken from a member that still runs."
+  description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or the absolute path of a snapshot, on this machine or on the host in snapshot_on. Default: the moment in at, or else a new snapshot from a member that still runs."
+}
+
+variable "at" {
+  type        = string
+  default     = null
+  description = "A moment of a continuous backup, instead of snapshot: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z."
 }
 
 include "recovery/options" {}
@@ -59,16 +65,16 @@ phase "prepare" {
 
   # 3. etcdctl snapshot save
   task "etcd_snapshot_save" "save" {
-    when     = var.snapshot == null
-    on       = var.snapshot == null ? local.saver[0] : localhost
-    endpoint = var.snapshot == null ? local.saver[0].member.client_urls[0] : cluster.endpoints[0]
+    when     = local.saves
+    on       = local.saves ? local.saver[0] : localhost
+    endpoint = local.saves ? local.saver[0].member.client_urls[0] : cluster.endpoints[0]
     path     = local.file
   }
 
   include "restore-v3/folders" {}
 
   task "upload" "send" {
-    when      = target.name != local.source || var.snapshot != null
+    when      = target.name != local.source || !local.saves
     from      = coalesce(local.snapshot, local.saved_file)
     from_host = local.source
     path      = local.file
@@ -103,13 +109,13 @@ phase "prepare" {
 
   # The copies are no longer needed after the restore. The original snapshot stays where it is.
   task "remove" "sent" {
-    when = target.name != local.source || var.snapshot != null
+    when = target.name != local.source || !local.saves
     path = local.file
   }
 
   task "remove" "tried" {
     on   = local.restored[0]
-    when = local.restored[0].name != local.source || var.snapshot != null
+    when = local.restored[0].name != local.source || !local.saves
     path = "${local.file}.trial.json"
   }
 }

@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
 // Fetch reads a backup, to restore it.
@@ -21,42 +24,69 @@ func Fetch() *engine.Type {
 	return engine.Define(engine.Spec[fetchArgs, fetched, fetchResults]{
 		Name: "etcd_backup_fetch",
 		Doc: "Reads a backup of the cluster, decrypts and checks it, and keeps the snapshot in etcdplay's state directory on this machine. " +
+			"With at, it builds the snapshot of that moment from a backup and the segments of a continuous backup. " +
 			"The plan reads it too, so that the run, also when it is resumed, does not download it again. The snapshot has all data of etcd, " +
 			"including secrets: its mode is 0600, and it is removed when the run has succeeded.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour, Volatile: true,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.FetchesBackup,
-		Observe: observeFetch, Report: reportFetch, Plan: planFetch,
+		Check: checkFetch, Observe: observeFetch, Report: reportFetch, Plan: planFetch,
 	})
 }
 
 type fetchArgs struct {
-	Name  string  `play:"name,required,nosecret" doc:"Which backup: latest, a name from etcdplay backups, or a time in the past such as 2026-12-24T02:00:00Z. The time stands for the newest backup that is not newer, and so does a day such as 2026-12-24, which counts until its end in UTC. An unverified backup can only be chosen by its name."`
+	Name  string  `play:"name,nosecret" doc:"Which backup: latest, a name from etcdplay backups, or a time in the past such as 2026-12-24T02:00:00Z. The time stands for the newest backup that is not newer, and so does a day such as 2026-12-24, which counts until its end in UTC. An unverified backup can only be chosen by its name." default:"none; give either name or at"`
+	At    string  `play:"at,nosecret" doc:"Which moment of a continuous backup: latest for the last recorded revision, a revision, or a time with its zone such as 2026-12-24T14:05:00Z. The time stands for the last revision that the recorder had got by then." default:"none"`
 	Place *string `play:"place,nosecret" doc:"The name of the backup block in the inventory to read from." default:"all of them"`
 
 	ClusterID     string  `play:"cluster_id,nosecret" doc:"The ID of the live cluster, or the ID in its data, hex; empty if it is not known. Backups with this ID are preferred." default:"the id in the inventory"`
 	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. Backups of a later minor version are skipped." default:"any"`
-	AllowDoubts   bool    `play:"allow_doubts" doc:"Fetch a backup that is chosen by time even if there are warnings about it. The playbook must then ask the operator to confirm them. Otherwise the task fails, and the backup must be chosen by its name." default:"false"`
+	AllowDoubts   bool    `play:"allow_doubts" doc:"Fetch a backup that is chosen by time, or a moment, even if there are warnings about it. The playbook must then ask the operator to confirm them. Otherwise the task fails, and the backup must be chosen by its name." default:"false"`
 }
 
 type fetchResults struct {
 	Path     string `play:"path" doc:"The path of the snapshot on this machine."`
 	Place    string `play:"place" doc:"The name of the backup destination that has the backup."`
-	Name     string `play:"name" doc:"The name of the backup."`
+	Name     string `play:"name" doc:"The name of the backup. With at, it is the backup that the snapshot was built from."`
 	SHA256   string `play:"sha256" doc:"The SHA-256 of the snapshot."`
 	Revision int64  `play:"revision" doc:"The last revision in the snapshot."`
-	Taken    string `play:"taken" doc:"When the snapshot was taken, in UTC, such as 2026-12-24T02:15:00Z."`
+	Taken    string `play:"taken" doc:"When the snapshot was taken, in UTC, such as 2026-12-24T02:15:00Z. With at, it is when the last revision was recorded."`
 
-	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version."`
+	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version. With at, also that a time is uncertain, or that another history was passed over."`
 }
 
 // fetched is a backup whose snapshot is on this machine.
 type fetched struct {
 	Backup
 	Path string `json:"path"`
+	// Built is set if the snapshot at Path is not the backup's, but was built from it.
+	Built *built `json:"built,omitempty"`
 	// Notes says what the operator has to know about the choice, such as a newer backup that was
 	// not tried.
 	Notes  []string `json:"notes,omitempty"`
 	Doubts []string `json:"doubts,omitempty"`
+}
+
+func checkFetch(a fetchArgs) error {
+	switch {
+	case a.Name != "" && a.At != "":
+		return &engine.ArgError{Arg: "at", Text: "Give either name or at, not both."}
+	case a.Name == "" && a.At == "":
+		return &engine.ArgError{Arg: "name", Text: "Give name for a backup, or at for a moment of a continuous backup."}
+	case a.At == "":
+		return nil
+	}
+	if _, err := parseMoment(a.At); err != nil {
+		return &engine.ArgError{Arg: "at", Text: err.Error() + "."}
+	}
+	return nil
+}
+
+// asName returns what is asked for as FetchSnapshot takes it.
+func (a fetchArgs) asName() string {
+	if a.At != "" {
+		return momentPrefix + a.At
+	}
+	return a.Name
 }
 
 func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, error) {
@@ -72,38 +102,94 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 	// A run uses what its plan has shown, and not a backup that is newer or better reached since.
 	file := dir.choicePath(l.RunID, a)
 	f, again := recall(file)
-	if again && dir.has(f.Backup) {
+	if again && dir.hasFetched(f) {
 		return f, nil
 	}
 	l.Say("looking for the backup")
-	all, missing := List(ctx, l, places, l.Cluster.Name)
-	if ctx.Err() != nil {
+	s := listSources(ctx, l, a, dir, places)
+	switch {
+	case ctx.Err() != nil:
 		return fetched{}, ctx.Err()
-	}
-	var c choice
-	if again { // what the plan has shown
-		c, err = chooseNamed(all, f.Name)
-		c.notes, c.doubts = f.Notes, f.Doubts
-	} else {
-		c, err = choose(all, a.Name, a.wanted(l))
+	case again && f.Built != nil:
+		f, err = s.buildAgain(ctx, f)
+	case again:
+		f, err = s.fetchAgain(ctx, f)
+	case a.At != "":
+		f, err = s.fetchMoment(ctx)
+	default:
+		f, err = s.fetchNamed(ctx)
 	}
 	if err != nil {
-		return fetched{}, explainChoice(ctx, l, a, places, all, missing, err)
+		return fetched{}, err
 	}
-	if again && c.copies[0].Snapshot != f.Snapshot {
-		return fetched{}, fmt.Errorf("backup %s in %s differs from the backup in the plan; start a new run", f.Name, c.copies[0].Place)
+	return f, remember(file, f)
+}
+
+// sources is what one fetch chooses from.
+type sources struct {
+	holdings
+	look   engine.Look
+	args   fetchArgs
+	dir    fetchDir
+	places []engine.BackupPlace
+	copies []segmentCopy
+	// Why the backups, and the segments, of some places are not known.
+	unlisted, unlistedSegments error
+}
+
+func listSources(ctx context.Context, l engine.Look, a fetchArgs, dir fetchDir, places []engine.BackupPlace) sources {
+	s := sources{look: l, args: a, dir: dir, places: places}
+	var all []Backup
+	var listing sync.WaitGroup // so a place that does not answer is waited for only once
+	listing.Go(func() { all, s.unlisted = List(ctx, l, places, l.Cluster.Name) })
+	listing.Go(func() { s.copies, s.unlistedSegments = listCopies(ctx, l, places) })
+	listing.Wait()
+	names := lists.Map(s.copies, func(c segmentCopy) segment.Name { return c.Name })
+	s.holdings = newHoldings(a.wanted(l), all, names, spellMoment(l))
+	return s
+}
+
+func (s sources) fetchNamed(ctx context.Context) (fetched, error) {
+	a := s.args
+	c, err := choose(s.backups, a.Name, s.wanted)
+	if err != nil {
+		return fetched{}, s.explain(ctx, err)
 	}
 	if name := c.copies[0].Name; len(c.doubts) > 0 && !a.AllowDoubts && a.Name != name {
 		return fetched{}, fmt.Errorf("%s would be backup %s, but %s. Pass the name of the backup that you want; %s lists them", a.Name, name, strings.Join(c.doubts, "; "), advice.Inline("backups"))
 	}
-	if missing != nil {
-		c.notes = append(c.notes, "not searched: "+oneLine(missing))
+	if note := s.noteRecorded(c.copies[0]); note != "" {
+		c.notes = append(c.notes, note)
 	}
-	f, err = dir.fetch(ctx, l, places, c)
+	if s.unlisted != nil {
+		c.notes = append(c.notes, "not searched: "+oneLine(s.unlisted))
+	}
+	return s.fetchChosen(ctx, c)
+}
+
+// fetchAgain loads the backup that a plan has shown.
+func (s sources) fetchAgain(ctx context.Context, planned fetched) (fetched, error) {
+	c, err := chooseNamed(s.backups, planned.Name)
 	if err != nil {
-		return fetched{}, withOlder(err, all, c.copies[0])
+		return fetched{}, s.explain(ctx, err)
 	}
-	return f, remember(file, f)
+	if c.copies[0].Snapshot != planned.Snapshot {
+		return fetched{}, fmt.Errorf("backup %s in %s differs from the backup in the plan; start a new run", planned.Name, c.copies[0].Place)
+	}
+	c.notes, c.doubts = planned.Notes, planned.Doubts
+	return s.fetchChosen(ctx, c)
+}
+
+func (s sources) fetchChosen(ctx context.Context, c choice) (fetched, error) {
+	f, err := s.dir.fetch(ctx, s.look, s.places, c)
+	if err != nil {
+		return fetched{}, withOlder(err, s.backups, c.copies[0])
+	}
+	return f, nil
+}
+
+func (s sources) explain(ctx context.Context, err error) error {
+	return explainChoice(ctx, s.look, s.args, s.places, s.backups, s.unlisted, err)
 }
 
 func (a fetchArgs) wanted(l engine.Look) wanted {
@@ -154,10 +240,21 @@ func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.Back
 	return fetched{}, errors.Join(errs...)
 }
 
+// asSnapshot returns the backup, with what a snapshot that was built from it has instead.
+func (f fetched) asSnapshot() Backup {
+	b := f.Backup
+	if f.Built != nil {
+		b.Snapshot, b.TotalKeys = f.Built.Snapshot, f.Built.Keys
+		b.Revision, b.Taken = f.Built.Revision, f.Built.Time
+	}
+	return b
+}
+
 func reportFetch(_ fetchArgs, f fetched) fetchResults {
+	b := f.asSnapshot()
 	return fetchResults{
-		Path: f.Path, Place: f.Place, Name: f.Name, SHA256: f.Snapshot.SHA256, Revision: f.Revision,
-		Taken: f.Taken.UTC().Format(time.RFC3339), Doubts: append([]string{}, f.Doubts...),
+		Path: f.Path, Place: b.Place, Name: b.Name, SHA256: b.Snapshot.SHA256, Revision: b.Revision,
+		Taken: b.Taken.UTC().Format(time.RFC3339), Doubts: append([]string{}, f.Doubts...),
 	}
 }
 
@@ -166,6 +263,10 @@ func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetch
 		return engine.Planned{Summary: "a backup of this cluster"}, fetchResults{}
 	}
 	planned := engine.Planned{Evidence: true, Summary: f.describe() + ", from " + f.Place}
+	if f.Built != nil {
+		planned.Summary = fmt.Sprintf("%s, %s, built from the continuous backup", moment{f.Built.Revision, f.Built.Time}, keyCount(f.Built.Keys))
+		planned.Details = f.listFacts()
+	}
 	plans.AddDetails(&planned, "warning", f.Doubts)
 	plans.AddDetails(&planned, "note", f.Notes)
 	if a.ClusterID == "" && p.Cluster.ID == "" {
@@ -180,15 +281,28 @@ func oneLine(err error) string {
 }
 
 // IsChoice reports whether text can stand for a backup, as the name that etcd_backup_fetch takes does,
-// and not for a file.
+// and not for a file. So does at:MOMENT, with what that task takes as at.
 func IsChoice(text string) bool {
+	if at, isMoment := strings.CutPrefix(text, momentPrefix); isMoment {
+		_, err := parseMoment(at)
+		return err == nil
+	}
 	_, isTime := parseTime(text)
 	return text == latest || isTime || engine.IsRunID(text)
 }
 
 // FetchSnapshot does what etcd_backup_fetch does. It returns the path of the snapshot, below l.StateDir,
-// and what the operator has to know about the choice.
+// and what the operator has to know about the choice. For the name at:MOMENT, b is the backup that the
+// snapshot was built from, but with the Snapshot, TotalKeys, Revision and Taken of that moment.
 func FetchSnapshot(ctx context.Context, l engine.Look, name string) (path string, b Backup, notes []string, err error) {
-	f, err := observeFetch(ctx, l, fetchArgs{Name: name, AllowDoubts: true})
-	return f.Path, f.Backup, slices.Concat(f.Doubts, f.Notes), err
+	a := fetchArgs{Name: name, AllowDoubts: true}
+	if at, isMoment := strings.CutPrefix(name, momentPrefix); isMoment {
+		a.Name, a.At = "", at
+	}
+	f, err := observeFetch(ctx, l, a)
+	notes = slices.Concat(f.Doubts, f.Notes)
+	if f.Built != nil {
+		notes = append(notes, "built from backup "+f.Name+"; "+f.Built.describeProof())
+	}
+	return f.Path, f.asSnapshot(), notes, err
 }

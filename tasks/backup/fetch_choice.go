@@ -98,9 +98,9 @@ func chooseNamed(all []Backup, name string) (c choice, err error) {
 // parseTime reads a time in one of the forms that etcdplay prints. A minute, and a day in UTC, stand for
 // their last second. A time needs its zone: to guess it could choose a backup from after the damage.
 func parseTime(text string) (until time.Time, ok bool) {
-	text = strings.Replace(strings.Replace(strings.TrimSpace(text), " UTC", "Z", 1), " ", "T", 1)
+	text = normalizeTime(text)
 	for layout, length := range map[string]time.Duration{
-		time.RFC3339: time.Second, engine.IDTime: time.Second, "2006-01-02T15:04Z07:00": time.Minute, time.DateOnly: 24 * time.Hour,
+		time.RFC3339: time.Second, engine.IDTime: time.Second, minuteLayout: time.Minute, time.DateOnly: 24 * time.Hour,
 	} {
 		if t, err := time.Parse(layout, text); err == nil {
 			return t.Add(length - time.Second), true

@@ -16,8 +16,9 @@ import (
 )
 
 // fetchDir is the folder on this machine with the snapshots of fetched backups. They are not
-// encrypted. NAME.db is a snapshot, and RUN.json says which backup a run has chosen, so that all
-// of the run uses what its plan has shown. RUN.JOB*.keys have the keys that a run restores.
+// encrypted. NAME.db is a snapshot, and NAME.REVISION.db one that was built from it and its segments.
+// RUN.json says what a run has chosen, so that all of the run uses what its plan has shown.
+// RUN.JOB*.keys have the keys that a run restores.
 type fetchDir string
 
 // unusedFor is how long a snapshot of a failed run, or of a plan that was not run, is kept.
@@ -44,26 +45,36 @@ func (d fetchDir) path(b Backup) string { return filepath.Join(string(d), b.Name
 
 // choicePath returns the file with the choice of a run for these arguments.
 func (d fetchDir) choicePath(run string, a fetchArgs) string {
-	sum := sha256.Sum256([]byte(a.Name + "\n" + ptr.Or(a.Place, "")))
+	sum := sha256.Sum256([]byte(a.asName() + "\n" + ptr.Or(a.Place, "")))
 	return filepath.Join(string(d), fmt.Sprintf("%s.%x.json", run, sum[:4]))
 }
 
 // has reports whether the snapshot of the backup is there, and notes that it is used.
-func (d fetchDir) has(b Backup) bool {
-	f, err := os.Open(d.path(b))
+func (d fetchDir) has(b Backup) bool { return touchIfIntact(d.path(b), b.Snapshot) }
+
+// hasFetched is has for the snapshot that a plan has fetched or built.
+func (d fetchDir) hasFetched(f fetched) bool {
+	if f.Built != nil {
+		return touchIfIntact(f.Path, f.Built.Snapshot)
+	}
+	return d.has(f.Backup)
+}
+
+func touchIfIntact(path string, want Sum) bool {
+	f, err := os.Open(path)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	if info, err := f.Stat(); err != nil || info.Size() != b.Snapshot.Size {
+	if info, err := f.Stat(); err != nil || info.Size() != want.Size {
 		return false
 	}
 	h := newCounter()
-	if _, err := io.Copy(h, f); err != nil || h.sum() != b.Snapshot {
+	if _, err := io.Copy(h, f); err != nil || h.sum() != want {
 		return false
 	}
 	now := time.Now()
-	return os.Chtimes(d.path(b), now, now) == nil
+	return os.Chtimes(path, now, now) == nil
 }
 
 // checkSpace returns an error if a snapshot of this size does not fit.

@@ -17,14 +17,18 @@ type Source struct{ name keysource.Name }
 // which may be relative to the working directory.
 func ParseSource(text string) (Source, error) {
 	isRelative := strings.HasPrefix(text, "./") || strings.HasPrefix(text, "../")
-	if name, err := keysource.Parse(text); err == nil && !isRelative {
+	name, err := keysource.Parse(text)
+	if err == nil && !isRelative {
 		return Source{name}, nil
+	}
+	if strings.HasPrefix(text, keysource.SpellMoment("")) && !exists(text) {
+		return Source{}, err
 	}
 	path, err := filepath.Abs(text)
 	if err != nil {
 		return Source{}, err
 	}
-	name, err := keysource.Parse(path)
+	name, err = keysource.Parse(path)
 	if err == nil && (strings.Contains(text, "/") || exists(name.Text)) {
 		return Source{name}, nil
 	}

@@ -58,6 +58,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	versions FOLDER       has each etcd at FOLDER/VERSION/etcd, and sets $V3_5 and the like to the versions
 //	settings HOST         prints the files that configure a member, its host and membership aside
 //	hook FILE             starts a web server that writes what it is sent to FILE, and sets $HOOK to its URL
+//	segments await|remove|truncate|alter|jump DIR REVISION  waits for a recorded revision, or damages its segment
 //	s3 start [tls]        starts an S3 server at $S3 (CA in $S3_CA, region $S3_REGION) with the bucket backups, the folder $S3_DIR
 //	s3 fail FIELD=VALUE…  has requests fail, such as status=503 code=SlowDown times=3: see s3test.Fault
 //	s3 heal               ends that
@@ -97,7 +98,7 @@ func commands() map[string]script.Command {
 		"etcdctl": etcdctlCommand, "diverge": diverge, "certify": certify, "shrink": shrink,
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
-		"clients": clientsCommand, "reboot": rebootCommand,
+		"clients": clientsCommand, "reboot": rebootCommand, "segments": segmentsCommand,
 	})
 	return all
 }

@@ -8,6 +8,9 @@ locals {
   space    = etcd::quota(local.size, local.restored[*].name, task.settings, cluster.settings).message
   doubts   = local.backup ? task.fetch.doubts : []
 
+  other_backup = "This may not be the backup that you want: ${join("; ", local.doubts)}. `etcdplay backups` lists all, and --var snapshot=NAME chooses another."
+  other_moment = "This may not be the moment that you want: ${join("; ", local.doubts)}. `etcdplay backups` shows what can be restored, and --var at=REVISION chooses exactly."
+
   # A member answers a request with a simple token only when it has applied the index at the token's end, and the
   # restored cluster starts with a new WAL.
   simple_tokens = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt])
@@ -36,8 +39,8 @@ locals {
 
 task "confirm" "right_backup" {
   when    = length(local.doubts) > 0
-  message = "This may not be the backup that you want: ${join("; ", local.doubts)}. `etcdplay backups` lists all, and --var snapshot=NAME chooses another."
-  typed   = "use backup ${task.fetch.name}"
+  message = var.at == null ? local.other_backup : local.other_moment
+  typed   = var.at == null ? "use backup ${task.fetch.name}" : "use revision ${task.fetch.revision}"
 }
 
 include "recovery/questions" {}

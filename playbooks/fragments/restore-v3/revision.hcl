@@ -7,7 +7,7 @@ locals {
   too_low   = var.revision_bump > 0 && var.revision_bump <= local.raise.behind
   raising = (
     !local.may_raise ? "" :
-    var.snapshot == null ? "; with Kubernetes keys, the revision is raised" :
+    local.saves ? "; with Kubernetes keys, the revision is raised" :
     local.kubernetes ? "; the revision is raised for Kubernetes" : ""
   )
   advice = (

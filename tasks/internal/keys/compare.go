@@ -35,6 +35,7 @@ func compareType() *engine.Type {
 type compareArgs struct {
 	Prefix    string `play:"prefix,required,nosecret" doc:"The key prefix, in which * stands for any bytes; empty for all keys. A prefix in double quotes has no wildcards, and may use Go escapes for arbitrary bytes, as a plan shows them."`
 	From      string `play:"from,nosecret" doc:"A source, as for etcdplay keys: a revision of the cluster, deletion@REVISION, deletions, a backup as etcd_backup_fetch names it, the absolute path of a snapshot or a data directory, or HOST:/PATH. The last three may end with @REVISION." default:"the only deletion or backup that has missing keys; if there are several, the task fails and lists them"`
+	At        string `play:"at,nosecret" doc:"A moment of a continuous backup, instead of from: latest, a revision or a time, as etcd_backup_fetch takes it." default:"none"`
 	Overwrite bool   `play:"overwrite" doc:"Whether the keys that differ are to be restored too." default:"false"`
 }
 
@@ -66,10 +67,25 @@ type comparison struct {
 }
 
 func checkCompare(a compareArgs) error {
-	if _, err := keysource.Parse(a.From); err != nil {
-		return &engine.ArgError{Arg: "from", Text: err.Error() + "."}
+	arg := "from"
+	if a.At != "" {
+		arg = "at"
+	}
+	if a.At != "" && a.From != "" {
+		return &engine.ArgError{Arg: arg, Text: "Give either from or at, not both."}
+	}
+	if _, err := keysource.Parse(a.spellSource()); err != nil {
+		return &engine.ArgError{Arg: arg, Text: err.Error() + "."}
 	}
 	return nil
+}
+
+// spellSource returns what from or at names, as a source.
+func (a compareArgs) spellSource() string {
+	if a.At != "" {
+		return keysource.SpellMoment(a.At)
+	}
+	return a.From
 }
 
 // makeJob returns the beginning of the names of the files for these arguments; see locateFile.
@@ -81,6 +97,7 @@ func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparis
 	if !filepath.IsAbs(l.StateDir) {
 		return comparison{}, errors.New("this command has no state directory to keep the values in")
 	}
+	a.From = a.spellSource()
 	job, pattern := a.makeJob(l), keyset.ParsePattern(a.Prefix)
 	if c, err := readComparison(l, job, pattern); err == nil { // else it is made anew, and the engine refuses an ID that is not the plan's
 		return c, nil

@@ -18,7 +18,7 @@ import (
 // source is the state with which the cluster is compared. Plans of earlier releases have stored it without
 // Text and From.
 type source struct {
-	Name     string // of a backup, or the path of a file; "" for the cluster's history
+	Name     string // of a backup or a moment, or the path of a file; "" for the cluster's history
 	Title    string // the same for a sentence; only in those plans
 	Text     string // the source with its revision, for a sentence
 	From     string // the argument from that names it
@@ -46,7 +46,7 @@ func describeSource(from *keysource.Source) source {
 		s.From = fmt.Sprint(from.Revision)
 	case keysource.OneDeletion, keysource.AllDeletions:
 		s.Untouched = from.Revision
-	case keysource.Backup:
+	case keysource.Backup, keysource.Recorded:
 		s.Name = from.Name.Text
 	case keysource.File, keysource.HostFile:
 		s.Name, s.Sum = from.Name.Text, from.Sum

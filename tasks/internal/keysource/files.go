@@ -22,7 +22,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/packing"
 )
 
-// openBackup fetches the backup into a directory of its own, so that no decrypted copy stays.
+// openBackup fetches the backup, or builds the moment, in a directory of its own, so that no decrypted copy stays.
 func (s *Source) openBackup(ctx context.Context) error {
 	l := s.opener.Look
 	if s.opener.live != nil {
@@ -39,12 +39,17 @@ func (s *Source) openBackup(ctx context.Context) error {
 		return err
 	}
 	s.Name.Text, s.Backup, s.Notes = b.Name, &b, notes
+	title := fmt.Sprintf("backup %s, taken %s", b.Name, b.Taken.UTC().Format(time.RFC3339))
+	if s.Name.Kind == Recorded {
+		s.Name.Text = SpellMoment(fmt.Sprint(b.Revision))
+		title = "the continuous backup, recorded " + b.Taken.UTC().Format(time.RFC3339)
+	}
 	f, err := os.Open(file)
 	if err != nil {
 		return err
 	}
 	s.opener.keep(f)
-	return s.read(ctx, f, fmt.Sprintf("backup %s, taken %s", b.Name, b.Taken.UTC().Format(time.RFC3339)))
+	return s.read(ctx, f, title)
 }
 
 // makeDirectory returns a new directory for files that need a name. backup.RemoveFetched removes one that a crash has left.

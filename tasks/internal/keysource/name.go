@@ -21,6 +21,7 @@ const (
 	Backup
 	File // a snapshot or a data directory on this machine
 	HostFile
+	Recorded // a moment of a continuous backup
 )
 
 // The words for sources in the live cluster.
@@ -30,11 +31,14 @@ const (
 	allDeletionsWord = "deletions"
 )
 
+// momentPrefix begins a Recorded source, as it does for backup.FetchSnapshot.
+const momentPrefix = "at:"
+
 // Name is a source as the operator has written it.
 type Name struct {
 	Kind     Kind
 	Host     string // of a HostFile
-	Text     string // the backup, or the path
+	Text     string // the backup, the moment with its prefix, or the path
 	Revision int64  // zero for the last one
 }
 
@@ -59,6 +63,8 @@ func Parse(text string) (Name, error) {
 		n.Kind = AllDeletions
 	case filepath.IsAbs(n.Text):
 		n.Kind = File
+	case backup.IsChoice(n.Text) && strings.HasPrefix(n.Text, momentPrefix):
+		n.Kind = Recorded
 	case backup.IsChoice(n.Text):
 		n.Kind = Backup
 	case host != "" && path.IsAbs(remotePath):
@@ -69,9 +75,15 @@ func Parse(text string) (Name, error) {
 	return n, nil
 }
 
+// SpellMoment returns the source for a moment of a continuous backup: latest, a revision or a time.
+func SpellMoment(at string) string { return momentPrefix + at }
+
 func refuseName(text string) error {
+	if at, isMoment := strings.CutPrefix(text, momentPrefix); isMoment {
+		return fmt.Errorf("%q is not a recorded moment. Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z", at)
+	}
 	return fmt.Errorf("%q is not a source. Use a revision above 0, deletion@REVISION, latest, a name from %s, a time such as 2026-12-24 or "+
-		"2026-12-24T02:00Z, the absolute path of a snapshot or a data directory, or HOST:/PATH", text, advice.Inline("backups"))
+		"2026-12-24T02:00Z, at:MOMENT, the absolute path of a snapshot or a data directory, or HOST:/PATH", text, advice.Inline("backups"))
 }
 
 // NameDeletion returns the source that has the keys of the deletion with this revision.

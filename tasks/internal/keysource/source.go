@@ -33,12 +33,12 @@ type Opener struct {
 
 // Source is one state of the keys. It can be read until its Opener is closed.
 type Source struct {
-	Name     Name   // a backup has its own name here, however it was chosen
+	Name     Name   // a backup has its own name here, and a moment its revision, however it was chosen
 	Title    string // for a sentence, such as: revision 7 of backup NAME, taken 2026-12-24T02:15:00Z
 	Revision int64  // of the state; for deletions, the one before the first
 	Notes    []string
 
-	Backup  *backup.Backup // nil for another Kind
+	Backup  *backup.Backup // for a moment, the one that it was built from; nil for another Kind
 	Members []Member       // of the cluster that has written a file
 	Sum     string         // the checksum at the end of a snapshot, hex; "" for the database of a data directory
 
@@ -79,7 +79,7 @@ func (o *Opener) Open(ctx context.Context, n Name) (s *Source, err error) {
 		err = s.openLive(ctx)
 	case OneDeletion, AllDeletions:
 		err = s.openDeletions(ctx)
-	case Backup:
+	case Backup, Recorded:
 		err = s.openBackup(ctx)
 	case File:
 		err = s.openFile(ctx)

@@ -28,7 +28,8 @@ var (
 )
 
 // Build writes the snapshot. It reads all rows twice: first to learn which of them a compaction has removed, and then
-// to write the others into a new database. So the snapshot is no larger than the cluster's database was.
+// to write the others into a new database. So the snapshot is no larger than the cluster's database was. The same
+// request always gives the same bytes, so a saved plan can build its snapshot again.
 func Build(ctx context.Context, _ onhost.Root, q Request) (a Answer, err error) {
 	db, err := bbolt.Open(q.Snapshot, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll})
 	if err != nil {
@@ -70,10 +71,13 @@ func (s *survey) writeDatabase(ctx context.Context, path string) (a Answer, err 
 	if a.Verified, err = s.writeRows(ctx, db); err != nil {
 		return a, err
 	}
+	if err := s.copyOtherBuckets(db); err != nil {
+		return a, err
+	}
+	if err := db.Update(s.noteCompaction); err != nil {
+		return a, err
+	}
 	err = db.Update(func(tx *bbolt.Tx) (err error) {
-		if err := s.copyOtherBuckets(tx); err != nil {
-			return err
-		}
 		a.UnknownLeases, err = s.addLeases(tx)
 		return err
 	})
@@ -188,24 +192,33 @@ func (h *hasher) compare() (verified int64, err error) {
 		h.recorded.Revision, h.sum, h.recorded.Sum)
 }
 
-// copyOtherBuckets copies users, leases and all else from the backup, and notes the compaction.
-func (s *survey) copyOtherBuckets(tx *bbolt.Tx) error {
-	err := s.backup.ForEach(func(name []byte, from *bbolt.Bucket) error {
+// copyOtherBuckets copies users, leases and all else from the backup. Each bucket has a transaction of its own, because
+// bbolt writes the buckets of one transaction in a random order.
+func (s *survey) copyOtherBuckets(db *bbolt.DB) error {
+	return s.backup.ForEach(func(name []byte, from *bbolt.Bucket) error {
 		if bytes.Equal(name, keyBucket) {
 			return nil
 		}
-		to, err := tx.CreateBucket(name)
-		if err != nil {
+		return db.Update(func(tx *bbolt.Tx) error {
+			to, err := tx.CreateBucket(name)
+			if err != nil {
+				return err
+			}
+			return from.ForEach(to.Put)
+		})
+	})
+}
+
+func (s *survey) noteCompaction(tx *bbolt.Tx) error {
+	if s.compaction == 0 {
+		return nil
+	}
+	for _, name := range compactionNames {
+		if err := tx.Bucket(metaBucket).Put(name, appendName(nil, s.compaction, 0)); err != nil {
 			return err
 		}
-		return from.ForEach(to.Put)
-	})
-	for _, name := range compactionNames {
-		if err == nil && s.compaction > 0 {
-			err = tx.Bucket(metaBucket).Put(name, appendName(nil, s.compaction, 0))
-		}
 	}
-	return err
+	return nil
 }
 
 // addLeases adds the leases that were granted after the backup. A key whose lease has no row would never expire.

@@ -119,7 +119,9 @@ func (s *survey) addRecord(r segment.Record) (err error) {
 	return nil
 }
 
-// isKept reports whether the row with this index survives the compaction.
+// isKept reports whether the row with this index survives the compaction. A watch may begin at the revision of the
+// compaction, so the deletions of that revision stay too.
 func (s *survey) isKept(r row, index int) bool {
-	return r.revision() > s.compaction || s.replaced[index] > s.compaction
+	isWatchable := r.revision() > s.compaction || (r.revision() == s.compaction && r.isDeletion())
+	return isWatchable || s.replaced[index] > s.compaction
 }

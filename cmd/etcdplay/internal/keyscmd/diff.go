@@ -31,10 +31,10 @@ Revisions and leases are not compared. The exit code is 0 also if keys differ.
   etcdplay keys diff /service/ --from 2026-12-23 --to 2026-12-24 --values`,
 		Args: console.Takes(0, 1, "one pattern"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if c.from == "" && c.to == "" {
+			if c.spellFrom() == "" && c.to == "" {
 				return exit.Usagef("For example: "+advice.Command("keys", "diff", "--from", "latest"), "Pass the source to compare with the live cluster.")
 			}
-			q := query{newReader: keyspace.NewReader, selected: findPattern(args), sources: []string{c.from, c.to}}
+			q := query{newReader: keyspace.NewReader, selected: findPattern(args), sources: []string{c.spellFrom(), c.to}}
 			q.print = func(ctx context.Context, states []*keyspace.State) error {
 				return c.printDifferences(ctx, states[0], states[1], q.selected)
 			}

@@ -31,6 +31,7 @@ func Keys(ui *console.Console) *cobra.Command {
 		Example: `  etcdplay keys ls /service/ --from latest
   etcdplay keys get /service/pg/config --from 2026-12-24
   etcdplay keys diff /service/ --from latest
+  etcdplay keys diff /service/ --at 2026-12-24T14:05:00Z
   etcdplay keys top
   etcdplay keys deleted /service/`,
 		Args: cobra.ArbitraryArgs,
@@ -40,6 +41,7 @@ func Keys(ui *console.Console) *cobra.Command {
 	flags.StringVarP(&c.target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&c.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.StringVar(&c.from, "from", "", "the `SOURCE` to read (default: live)")
+	flags.StringVar(&c.at, "at", "", "read the continuous backup at `MOMENT`: latest, a revision or a time; short for --from at:MOMENT")
 	cmd.AddCommand(c.listCommand(), c.getCommand(), c.diffCommand(), c.topCommand(), c.deletedCommand())
 	return cmd
 }
@@ -50,6 +52,7 @@ const sourcesHelp = `A SOURCE is one of:
   4711           a revision of the live cluster
   deletion@4711  the keys that were deleted at that revision
   latest         the newest verified backup; also a backup's name, or a time
+  at:MOMENT      the continuous backup at a time or a revision, or at:latest
   PATH           a snapshot or a data directory; it needs no inventory
   HOST:/PATH     the same on a host of the inventory
 
@@ -63,6 +66,7 @@ type command struct {
 	ui       *console.Console
 	target   site.Target // only inventory and cluster
 	from, to string
+	at       string
 	values   bool
 
 	out *output
@@ -78,9 +82,17 @@ type query struct {
 
 // queryPattern returns the query for the optional pattern in args, and the source of --from.
 func (c *command) queryPattern(args []string, print func(ctx context.Context, s *keyspace.State, pattern string) error) query {
-	q := query{newReader: keyspace.NewReader, selected: findPattern(args), sources: []string{c.from}}
+	q := query{newReader: keyspace.NewReader, selected: findPattern(args), sources: []string{c.spellFrom()}}
 	q.print = func(ctx context.Context, states []*keyspace.State) error { return print(ctx, states[0], q.selected) }
 	return q
+}
+
+// spellFrom returns the source of --from or --at.
+func (c *command) spellFrom() string {
+	if c.at != "" {
+		return "at:" + c.at
+	}
+	return c.from
 }
 
 // findPattern returns the optional argument of a subcommand.
@@ -93,6 +105,9 @@ func findPattern(args []string) string {
 
 // run opens the sources of a query, and prints its answer.
 func (c *command) run(q query) error {
+	if c.at != "" && c.from != "" {
+		return exit.Usagef("", "Pass either --from or --at, not both.")
+	}
 	var sources []keyspace.Source
 	for _, text := range q.sources {
 		source, err := keyspace.ParseSource(text)

@@ -75,6 +75,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 		{name: "restore-keys", summary: "bring back deleted keys, while the cluster serves", Example: `etcdplay run restore-keys --var prefix=/service/
 etcdplay plan restore-keys --var 'prefix=/registry/*/shop/' --var from=2026-12-24`},
 		{name: "restore-v3", summary: "restore a lost cluster from a snapshot", Example: `etcdplay run restore-v3 --var snapshot=latest
+etcdplay run restore-v3 --var at=2026-12-24T14:05:00Z
 etcdplay run restore-v3 --var snapshot=/backup/etcd.db --var lost=etcd-3`},
 		{name: "undo-restore", summary: "return to the cluster that a restore has replaced", Example: `etcdplay run undo-restore --var run=20261122T095500Z-0a1b`},
 		{name: "recover-quorum-v3", summary: "continue with the data of a surviving member", Example: `etcdplay run recover-quorum-v3 --var lost=etcd-2,etcd-3`},

@@ -66,7 +66,8 @@ with in_rehearsal = true runs anyway. A playbook can test run.rehearsal.
 
 With --snapshot the members start with the data of a snapshot. Its users are kept,
 but root gets the password of the sandbox. --snapshot latest fetches the newest
-backup from the inventory's backup destinations.
+backup from the inventory's backup destinations. --snapshot at:latest builds the
+last moment of a continuous backup, and compares it with the recorded hash.
 
 With --faults the playbook runs once more for each step that changes something,
 each time in a new sandbox. The run is killed at that step, and so is a member.
@@ -86,7 +87,7 @@ version there that can read the snapshot.`,
 	}
 	ui.AddTargetFlags(cmd, &r.Target)
 	sandboxcmd.AddEtcdFlag(cmd, &r.etcds)
-	cmd.Flags().StringVar(&r.snapshot, "snapshot", "", "start with the data of the snapshot `FILE`, or of a backup: latest, its name, or a time")
+	cmd.Flags().StringVar(&r.snapshot, "snapshot", "", "start with the data of the snapshot `FILE`, or of a backup: latest, its name, a time, or at:MOMENT")
 	cmd.Flags().StringArrayVar(&r.wreck, "wreck", nil, "before the run, kill the member on `HOST` and corrupt its data; may be repeated")
 	cmd.Flags().StringArrayVar(&r.stop, "stop", nil, "before the run, power off `HOST`; may be repeated")
 	cmd.Flags().BoolVar(&r.readHosts, "read-hosts", false, "first read the real hosts, and set up the sandbox's hosts like them")

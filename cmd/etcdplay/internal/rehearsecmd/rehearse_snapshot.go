@@ -7,6 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
@@ -77,18 +80,27 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 	if err != nil {
 		return "", "", err
 	}
+	if strings.HasPrefix(r.snapshot, momentPrefix) {
+		for _, n := range notes {
+			ui.Notice("rehearsal", "", fmt.Sprintf("Revision %d: %s.", b.Revision, n))
+		}
+		return file, fmt.Sprintf("revision %d of the continuous backup", b.Revision), nil
+	}
 	for _, n := range notes {
 		ui.Notice("rehearsal", "", "Backup "+b.Name+": "+n+".")
 	}
 	return file, "backup " + b.Name + " from " + b.Place, nil
 }
 
-// findNamedBackup returns the backup that the playbook is told to restore; "" if there is none.
+// findNamedBackup returns the backup or the moment that the playbook is told to restore; "" if there is none.
 func (r *rehearsing) findNamedBackup(pb *hcl.Playbook, environ []string) string {
 	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars}) // the run reports wrong values
 	for _, in := range inputs {
-		if namesBackup(pb, in) {
+		switch {
+		case namesBackup(pb, in):
 			return in.Value.AsString()
+		case namesMoment(pb, in):
+			return momentPrefix + in.Value.AsString()
 		}
 	}
 	return ""
@@ -98,4 +110,14 @@ func (r *rehearsing) findNamedBackup(pb *hcl.Playbook, environ []string) string 
 func namesBackup(pb *hcl.Playbook, in engine.Input) bool {
 	isSource := in.Name == site.ShippedVariable(pb, "snapshot") || in.Name == site.ShippedVariable(pb, "from")
 	return isSource && pb.Serves(engine.FetchesBackup) && isBackup(in.Value)
+}
+
+// momentPrefix begins a moment of a continuous backup, where a backup could be named too.
+const momentPrefix = "at:"
+
+// namesMoment reports whether the value of a variable chooses a moment of the cluster's continuous backup.
+func namesMoment(pb *hcl.Playbook, in engine.Input) bool {
+	isText := in.Value.Type() == cty.String && in.Value.IsKnown() && !in.Value.IsNull() && !in.Value.IsMarked()
+	isSource := in.Name == site.ShippedVariable(pb, "at") && pb.Serves(engine.FetchesBackup)
+	return isSource && isText && backup.IsChoice(momentPrefix+in.Value.AsString())
 }

@@ -68,7 +68,7 @@ func (r *rehearsing) addSource(ctx context.Context, pb *hcl.Playbook, s *sandbox
 			if pb.Header.Name == "provision-member" || isSet(inputs, site.ShippedVariable(pb, "to_controller")) { // a folder of this machine
 				r.setVar(in.Name, s.Dir)
 			}
-		case r.file != "" && namesBackup(pb, in):
+		case r.file != "" && (namesBackup(pb, in) || namesMoment(pb, in)):
 			// The places for backups of a sandbox are empty.
 			r.setVar(in.Name, r.file)
 		}

@@ -41,7 +41,7 @@ type repetition struct {
 	playbook *hcl.Playbook
 	values   string     // for --vars-file
 	like     rehearsing // the cluster when the run began
-	sample   bool       // the run began with a snapshot that is not here: one of the sandbox takes its place
+	sample   string     // the variable that names a snapshot which is not here, so one of the sandbox takes its place; else ""
 }
 
 // prepareRepetition reads what the run has recorded, and says what the sandbox cannot have of it.
@@ -77,17 +77,18 @@ func prepareRepetition(ui *console.Console, r *recording, f reproduction) (*repe
 // findSnapshot finds the snapshot that the run began with: a file on this machine, or a sample.
 func (p *repetition) findSnapshot(ui *console.Console) {
 	i := slices.IndexFunc(p.Inputs, func(in runs.RecordedInput) bool {
-		return in.Name == "snapshot" && !in.Sensitive && in.Value.Type() == cty.String
+		isSource := in.Name == "snapshot" || (in.Name == "at" && p.playbook.Serves(engine.FetchesBackup))
+		return isSource && !in.Sensitive && in.Value.Type() == cty.String && !in.Value.IsNull()
 	})
-	if i < 0 || p.Inputs[i].Value.IsNull() {
+	if i < 0 {
 		return
 	}
 	file := site.Locate(p.Invocation.Dir, p.Inputs[i].Value.AsString())
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !p.foreign {
-		p.like.Vars = append(p.like.Vars, "snapshot="+file)
+		p.like.Vars = append(p.like.Vars, p.Inputs[i].Name+"="+file)
 		return
 	}
-	p.sample = true
+	p.sample = p.Inputs[i].Name
 	ui.Notice("reproduce", "", fmt.Sprintf("The snapshot %s is not here: the sandbox uses one of its own.", p.Inputs[i].Value.AsString()))
 }
 
@@ -117,7 +118,7 @@ func bringToStep(ctx context.Context, ui *console.Console, p *repetition, dir st
 	}); err != nil {
 		return nil, err
 	}
-	if p.sample {
+	if p.sample != "" {
 		if err := saveSample(ctx, s, filepath.Join(dir, sampleFile)); err != nil {
 			return nil, err
 		}
@@ -177,8 +178,8 @@ func writeReplay(dir string, p *repetition, r replay) error {
 	if err := os.CopyFS(filepath.Join(dir, replayOriginal), os.DirFS(p.Record.Dir)); err != nil {
 		return err
 	}
-	if p.sample {
-		r.Vars = append(slices.Clone(r.Vars), "snapshot="+filepath.Join(dir, sampleFile))
+	if p.sample != "" {
+		r.Vars = append(slices.Clone(r.Vars), p.sample+"="+filepath.Join(dir, sampleFile))
 	}
 	text, err := json.Marshal(r)
 	if err != nil {

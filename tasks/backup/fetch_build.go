@@ -1,0 +1,233 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/internal/rebuild"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// This file builds the snapshot of a moment: it follows the routes of fetch_target.go until one works.
+
+// built describes a snapshot that was built from a backup and its segments. With these, it can be built again.
+type built struct {
+	Chain    segment.Chain `json:"chain"`
+	LastPart int64         `json:"last_part"`
+	Revision int64         `json:"revision"`
+	Time     time.Time     `json:"time"` // at which the recorder got that revision
+
+	Snapshot      Sum   `json:"snapshot"`
+	Keys          int64 `json:"keys"`
+	Verified      int64 `json:"verified"` // as in rebuild.Answer
+	UnknownLeases int   `json:"unknown_leases"`
+}
+
+// fetchMoment returns the snapshot that the argument at asks for.
+func (s sources) fetchMoment(ctx context.Context) (f fetched, err error) {
+	m, err := parseMoment(s.args.At)
+	if err != nil {
+		return f, err
+	}
+	unlisted := cmp.Or(s.unlistedSegments, s.unlisted)
+	t, err := s.chooseTarget(m)
+	switch {
+	case err != nil:
+		s.unlisted = unlisted
+		return f, s.explain(ctx, err)
+	case len(t.routes) == 0:
+		f, err = s.fetchChosen(ctx, t.backup)
+	default:
+		f, err = s.build(ctx, t.routes)
+	}
+	switch {
+	case err != nil && unlisted != nil:
+		return f, fmt.Errorf("%w. Not searched: %s", err, oneLine(unlisted))
+	case err != nil:
+		return f, err
+	case m.isLatest() && f.Built == nil && s.unlistedSegments != nil:
+		f.Doubts = append(f.Doubts, "later revisions may be recorded in a destination that was not searched: "+oneLine(unlisted))
+	case unlisted != nil:
+		f.Notes = append(f.Notes, "not searched: "+oneLine(unlisted))
+	}
+	if len(f.Doubts) > 0 && !s.args.AllowDoubts {
+		return f, fmt.Errorf("%s would be revision %d, but %s. Set allow_doubts, and have the operator confirm the result doubts",
+			s.args.At, f.asSnapshot().Revision, strings.Join(f.Doubts, "; "))
+	}
+	return f, nil
+}
+
+// buildAgain builds the snapshot of a plan, whose file is gone.
+func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, error) {
+	end := goal{moment: moment{revision: planned.Built.Revision}, lastPart: planned.Built.LastPart}
+	f, err := s.build(ctx, []route{{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end}})
+	if err != nil {
+		return fetched{}, err
+	}
+	if f.Built.Snapshot != planned.Built.Snapshot {
+		_ = os.Remove(f.Path) // or removeOld does it
+		return fetched{}, fmt.Errorf("the snapshot of revision %d differs from the one in the plan, because backup %s or its segments have changed; start a new run", end.revision, f.Name)
+	}
+	return planned, nil
+}
+
+// mostMismatches is how many backups are tried that turn out to be of another history than the segments. Each costs a
+// download and a build, and after several the fault is that of the segments.
+const mostMismatches = 3
+
+// build returns the snapshot of the first route and base that work.
+func (s sources) build(ctx context.Context, routes []route) (fetched, error) {
+	var failures []string
+	var furthest *brokenChain
+	for _, way := range routes {
+		mismatches := 0
+		for _, base := range way.bases {
+			f, err := s.buildFrom(ctx, way, base)
+			if err == nil {
+				f.Notes = append(f.Notes, lists.Map(failures, func(text string) string { return "not used: " + text })...)
+				return f, nil
+			}
+			if ctx.Err() != nil {
+				return fetched{}, ctx.Err()
+			}
+			failures = lists.AppendNew(failures, oneLine(err))
+			if broken, ok := errors.AsType[*brokenChain](err); ok { // an earlier backup needs the same segments
+				if furthest == nil || broken.lastGood.revision > furthest.lastGood.revision {
+					furthest = broken
+				}
+				break
+			}
+			if failed, ok := errors.AsType[*onhost.Error](err); ok && failed.Code == rebuild.CodeOtherHistory {
+				mismatches++
+			}
+			if mismatches == mostMismatches {
+				break
+			}
+		}
+	}
+	text := strings.Join(failures[:min(len(failures), mostMismatches)], "; ")
+	if furthest != nil {
+		return fetched{}, fmt.Errorf("%s. The last good moment is %s", text, s.offer(furthest.lastGood))
+	}
+	return fetched{}, fmt.Errorf("%s. %s lists the backups, which can be restored by their names", text, advice.Inline("backups"))
+}
+
+// brokenChain is the error for segments that cannot be read up to the goal.
+type brokenChain struct {
+	lastGood edge
+	why      string
+}
+
+func (e *brokenChain) Error() string {
+	return fmt.Sprintf("the recording cannot be read after revision %d: %s", e.lastGood.revision, e.why)
+}
+
+// buildFrom leaves only the snapshot. The decrypted backup and records are removed.
+func (s sources) buildFrom(ctx context.Context, way route, base segment.Base) (fetched, error) {
+	scratch, err := os.MkdirTemp(string(s.dir), "building-")
+	if err != nil {
+		return fetched{}, err
+	}
+	defer os.RemoveAll(scratch) // or removeOld does it
+	f, err := s.fetchBase(ctx, base, fetchDir(scratch))
+	if err != nil {
+		return fetched{}, err
+	}
+	f.Notes = slices.Concat(way.notes, f.Notes)
+	f.Doubts = slices.Clone(way.doubts)
+	q := rebuild.Request{Snapshot: f.Path, Records: filepath.Join(scratch, "records"), To: filepath.Join(scratch, "built.db")}
+	if err := s.fetchRecords(ctx, way, &f, q.Records); err != nil {
+		return fetched{}, err
+	}
+	if err := s.dir.checkSpace(f.Snapshot.Size); err != nil {
+		return fetched{}, err
+	}
+	q.Revision = f.Built.Revision
+	s.look.Say("building the snapshot of revision %d", q.Revision)
+	var a rebuild.Answer
+	if err := onhost.Here(ctx, rebuild.Verb, q, &a); err != nil {
+		return fetched{}, fmt.Errorf("revision %d cannot be built from backup %s: %w", q.Revision, base.Name, err)
+	}
+	f.Built.Snapshot = Sum{Size: a.Size, SHA256: a.SHA256}
+	f.Built.Keys, f.Built.Verified, f.Built.UnknownLeases = a.Keys, a.Verified, a.UnknownLeases
+	f.Path = filepath.Join(string(s.dir), fmt.Sprintf("%s.%d.db", base.Name, q.Revision))
+	return f, os.Rename(q.To, f.Path)
+}
+
+// fetchBase loads a backup into scratch, unless another plan has left it.
+func (s sources) fetchBase(ctx context.Context, base segment.Base, scratch fetchDir) (fetched, error) {
+	c, err := chooseNamed(s.backups, base.Name)
+	if err != nil {
+		return fetched{}, err
+	}
+	if s.dir.has(c.copies[0]) {
+		return s.dir.fetch(ctx, s.look, s.places, c)
+	}
+	return scratch.fetch(ctx, s.look, s.places, c)
+}
+
+// fetchRecords writes the records that follow the backup of f to a new file, and adds what it has found to f.
+func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	s.look.Say("loading the segments after revision %d", f.Revision)
+	c := newCollector(way.goal, f.asBase(), file)
+	r := partReader{look: s.look, places: s.places, copies: s.copies, chain: way.chain, take: c.take, reached: f.Revision}
+	defer r.close()
+	err = r.read(ctx)
+	if err = cmp.Or(err, file.Close()); err != nil {
+		return fmt.Errorf("backup %s cannot be continued: %w", f.Name, err)
+	}
+	problems := lists.Map(r.problems, oneLine)
+	if !c.isReached {
+		why := cmp.Or(strings.Join(problems, "; "), fmt.Sprintf("the next segment of chain %s is missing", way.chain.ID))
+		return &brokenChain{edge{c.found, f.Name}, why}
+	}
+	for _, problem := range problems {
+		f.Notes = append(f.Notes, "not needed, or read from another copy: "+problem)
+	}
+	if doubt := c.describeUnsure(); doubt != "" {
+		f.Doubts = append(f.Doubts, doubt)
+	}
+	f.Built = &built{Chain: way.chain, LastPart: r.lastPart, Revision: c.found.revision, Time: c.found.time}
+	return nil
+}
+
+// listFacts returns what a built snapshot is made of, how far it is proved, and what it lacks.
+func (f fetched) listFacts() []engine.Detail {
+	facts := []engine.Detail{
+		{Name: "base", Value: "backup " + f.describe() + ", from " + f.Place},
+		{Name: "verified", Value: f.Built.describeProof()},
+		{Name: "not recorded", Value: "users, roles and alarms are those of the base backup, taken " + showTime(f.Taken)},
+	}
+	if f.Built.UnknownLeases > 0 {
+		text := fmt.Sprintf("the TTL of %s was not recorded, and is set to %d seconds", prose.Count(f.Built.UnknownLeases, "lease"), rebuild.UnknownTTL)
+		facts = append(facts, engine.Detail{Name: "leases", Value: text})
+	}
+	return facts
+}
+
+func (b built) describeProof() string {
+	proof := fmt.Sprintf("the keys have the HashKV that the cluster had at revision %d", b.Verified)
+	switch {
+	case b.Verified == 0:
+		return "no recorded HashKV could be compared; only the order of revisions and versions was checked"
+	case b.Verified < b.Revision:
+		return proof + "; after that, the order of revisions and versions was checked"
+	}
+	return proof
+}
