@@ -99,6 +99,7 @@ var groups = []group{
 	{subject: "drills", pkg: "drilltest", take: 4, tools: sandboxTools},
 	{subject: "scripts", pkg: "scripttest", take: 35, tools: sandboxTools},
 	{subject: "faults", pkg: "wrecktest", take: 5, list: variants(1), tools: sandboxTools},
+	{subject: "tasks", pkg: "rebuild", take: 2, tools: sandboxTools},
 	{subject: "tasks", pkg: "tasks/", take: all, tools: sandboxTools},
 	{subject: "library", take: all, tools: sandboxTools},
 }

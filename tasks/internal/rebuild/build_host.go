@@ -68,6 +68,9 @@ func (s *survey) writeDatabase(ctx context.Context, path string) (a Answer, err 
 	}
 	defer func() { err = cmp.Or(err, db.Close()) }()
 	a = Answer{Keys: int64(len(s.keys)), Compacted: s.compaction}
+	if s.hasRaise {
+		a.Keys--
+	}
 	if a.Verified, err = s.writeRows(ctx, db); err != nil {
 		return a, err
 	}

@@ -20,6 +20,7 @@ type survey struct {
 	keys     map[[2]uint64]key // that exist, by a digest of the name
 	seeds    [2]maphash.Seed
 	replaced []int64 // for each row, the revision of the next row of its key; never if there is none. A deletion has its own
+	hasRaise bool    // a restore has raised the revision, with a row that etcd treats as a key without a name
 
 	ttls       map[int64]int64 // by the ID of the lease
 	compaction int64           // the last one up to the wanted revision
@@ -44,6 +45,7 @@ func surveyRows(ctx context.Context, from source) (*survey, error) {
 
 func (s *survey) addRow(r row) error {
 	name := keyset.FindField(r.value, nameField)
+	s.hasRaise = s.hasRaise || len(name) == 0
 	digest := [2]uint64{maphash.Bytes(s.seeds[0], name), maphash.Bytes(s.seeds[1], name)}
 	before, existed := s.keys[digest]
 	written := key{len(s.replaced), findNumber(r.value, createdField), findNumber(r.value, versionField), findNumber(r.value, leaseField)}
