@@ -115,16 +115,17 @@ func (h holdings) explainBeginning(r segment.Range) string {
 			earlier = &other
 		}
 	}
-	switch {
-	case earlier != nil:
-		return fmt.Sprintf("the segments with %s are missing or have expired (parts %d to %d of chain %s)", describeRevisions(earlier.Last+1, r.After),
-			earlier.Segments[len(earlier.Segments)-1].LastPart+1, r.Segments[0].FirstPart-1, r.ID)
-	case r.FollowsHole:
-		return fmt.Sprintf("the segments up to revision %d are missing or have expired (parts 1 to %d of chain %s)", r.After, r.Segments[0].FirstPart-1, r.ID)
-	case len(r.Bases) == 0:
-		return fmt.Sprintf("the recording began at %s, because %s, and no backup from after that is stored", moment{r.After, r.From}, r.Cause.Describe())
+	if earlier != nil {
+		return fmt.Sprintf("the segments of chain %s with %s are missing or have expired", r.ID, describeRevisions(earlier.Last+1, r.After))
 	}
-	return fmt.Sprintf("the recording has a gap before %s, because %s", moment{r.Bases[0].Revision, r.Bases[0].Taken}, r.Cause.Describe())
+	text := fmt.Sprintf("the recording has a gap, because %s", r.Cause.Describe())
+	if r.FollowsHole { // the segments before a chain's first backup expire at once, so this is not the cause
+		text += fmt.Sprintf("; the segments of the new chain %s up to revision %d have expired or are missing", r.ID, r.After)
+	}
+	if len(r.Bases) == 0 {
+		text += "; no backup from after that is stored"
+	}
+	return text
 }
 
 // refuseUnreachable returns the error for latest, if r has later revisions than end.

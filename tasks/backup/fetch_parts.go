@@ -62,12 +62,12 @@ type partReader struct {
 	isDone   bool
 	problems []error // of copies that could not be read to their end
 
-	opened map[string]*openPlace
+	opened map[string]*placeReader
 	failed map[segmentCopy]bool
 }
 
-// openPlace is a place whose segments are being read.
-type openPlace struct {
+// placeReader is a place whose segments are being read.
+type placeReader struct {
 	store.Reader
 	keys []age.Identity
 	err  error // why it cannot be read any more
@@ -79,7 +79,7 @@ const mostListings = 5
 
 // read goes on until take has enough, or no copy continues the chain. Only an error of take or ctx is returned.
 func (r *partReader) read(ctx context.Context) error {
-	r.opened, r.failed = map[string]*openPlace{}, map[segmentCopy]bool{}
+	r.opened, r.failed = map[string]*placeReader{}, map[segmentCopy]bool{}
 	for listings, i := 0, 0; i < len(r.copies) && !r.isDone; i++ {
 		c := r.copies[i]
 		if !r.canContinue(c) {
@@ -150,10 +150,10 @@ func explainDecryption(err error, c segmentCopy, keys []age.Identity) error {
 	return fmt.Errorf("segment %s %w: it cannot be decrypted: %v", c.Name, segment.ErrDamaged, err)
 }
 
-func (r *partReader) open(ctx context.Context, name string) *openPlace {
+func (r *partReader) open(ctx context.Context, name string) *placeReader {
 	if r.opened[name] == nil {
 		p := *lists.Find(r.places, func(p engine.BackupPlace) bool { return p.Name == name })
-		place := &openPlace{}
+		place := &placeReader{}
 		place.keys, _ = readIdentities(p.IdentityFiles) // a key that is needed and not read is reported with its segment
 		if reader, err := store.Open(ctx, r.look, locateSegments(p, r.look.Cluster.Name)); err != nil {
 			place.err = err
