@@ -37,7 +37,7 @@ func newLostKeys(t *testing.T, etcd string, count int) lostKeys {
 	return s
 }
 
-func (s lostKeys) check(_ any, err error) {
+func (s *scenario) check(_ any, err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -61,7 +61,7 @@ func (s lostKeys) deleteKeys() int64 {
 	return deleted.Header.Revision
 }
 
-func (s lostKeys) expectEnd(env []string, want int, args ...string) string {
+func (s *scenario) expectEnd(env []string, want int, args ...string) string {
 	s.t.Helper()
 	code, out := s.etcdplay(env, args...)
 	if code != want {

@@ -51,6 +51,7 @@ var groups = []group{
 	{subject: "promises", pkg: "apitest", take: all, weight: all},
 	{subject: "promises", pkg: "sitetest", take: all, weight: all},
 	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", search: 1, tools: sandboxTools},
+	{subject: "promises", pkg: "killtest", tests: "TestReleasedBesideSegments", tools: sandboxTools},
 	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},
 	{subject: "overload", pkg: "drilltest", tests: "TestOverload", search: 1, weight: all, limit: time.Hour, tools: sandboxTools},
 
