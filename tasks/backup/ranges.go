@@ -39,14 +39,19 @@ func (r Range) IsStale(now time.Time) bool { return !r.Ended && now.Sub(r.Until)
 // readRanges returns the ranges in a place that has these backups, the newest last.
 func readRanges(ctx context.Context, l engine.Look, p engine.BackupPlace, backups []Backup) (all []Range, err error) {
 	names, others, err := listSegmentFolder(ctx, l, p)
+	isBegun := map[segment.Chain]bool{}
 	for _, found := range segment.ListRanges(names, listBases(backups, p.Name)) {
 		r := Range{
 			Place: p.Name, ClusterID: found.ClusterID, FirstRevision: found.After, LastRevision: found.Last, From: found.From, Until: found.Until,
 			Cause: found.Cause.Describe(), Ended: slices.Contains(others, endFile(found)),
 		}
-		if found.FollowsHole {
+		switch {
+		case isBegun[found.Chain]:
 			r.Cause = "the segments before it have expired, or are missing"
+		case found.FollowsHole: // at least those before the first backup have
+			r.Cause += ", and the first segments after that have expired"
 		}
+		isBegun[found.Chain] = true
 		if len(found.Bases) > 0 {
 			first := found.Bases[0]
 			r.Backup, r.FirstRevision, r.From = first.Name, first.Revision, first.Taken.UTC()

@@ -97,6 +97,8 @@ func TestRecordedWarnsOfAGap(t *testing.T) {
 
 	now := time.Now().UTC().Truncate(time.Second)
 	putSegmentName(t, c, 2, segment.Span{After: 15, Last: 20, From: now, Until: now})
-	l.Say = func(string, ...any) { putSegmentName(t, c, 3, segment.Span{After: 20, Last: 30, From: now, Until: now}) }
+	l.Say = func(string, ...any) {
+		putSegmentName(t, c, 3, segment.Span{After: 20, Last: 30, From: now, Until: now})
+	}
 	expect("stored during the wait", 30, "")
 }

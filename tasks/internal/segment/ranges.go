@@ -123,6 +123,9 @@ const baselessFor = 24 * time.Hour
 func ListExpired(names []Name, kept, removed []Base) (expired []Name) {
 	for _, chain := range groupChains(names) {
 		bases := findBases(chain, slices.Concat(kept, removed))
+		if len(findBases(chain, kept)) > 0 { // its last segment shows that it is recorded, however idle the cluster is
+			chain = chain[:len(chain)-1]
+		}
 		for _, n := range chain {
 			if isExpired(n, bases, kept) {
 				expired = append(expired, n)

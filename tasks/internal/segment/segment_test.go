@@ -149,6 +149,7 @@ func TestListExpired(t *testing.T) {
 		"removed by another":        {busy, []Base{second}, nil, []int64{1, 2}},
 		"while its backup is taken": {busy, []Base{other(7)}, nil, nil},
 		"never with a backup":       {busy, []Base{other(27)}, nil, []int64{1, 2}},
+		"idle since its backup":     {idle[:2], []Base{{Name: "new", ClusterID: "c1", Revision: 5, Taken: hour(2).Add(time.Second)}}, nil, []int64{1}},
 		"idle":                      {idle, []Base{base(5, 3)}, []Base{first}, []int64{1, 2}},
 	} {
 		var got []int64

@@ -88,4 +88,3 @@ func IsPacked(file string) bool {
 	head, _ := bufio.NewReader(f).Peek(Sector)
 	return packing.Find(head) != ""
 }
-
