@@ -35,6 +35,8 @@ type RecordingEvent struct {
 	// IsProblem says that writes are not protected, or that a gap has opened. IsRecovery says that they are protected again.
 	// Other events are only for the log.
 	IsProblem, IsRecovery bool
+	// IsFirstSegment is set once, when each place has a segment that this Run has recorded.
+	IsFirstSegment bool
 }
 
 // Run records every revision until ctx ends, and survives failures of the cluster and the places. It needs no private key.
@@ -51,7 +53,9 @@ func (r Recording) Run(ctx context.Context) error {
 	o := recorder.Options{
 		Dir: filepath.Join(l.StateDir, "recorder", l.Cluster.Name), Version: l.Version, Look: r.Look, TakeBackup: r.TakeBackup,
 		Report: func(e recorder.Event) {
-			r.Report(RecordingEvent{Text: e.Text, IsProblem: e.Level == recorder.Problem, IsRecovery: e.Level == recorder.Recovered})
+			r.Report(RecordingEvent{
+				Text: e.Text, IsProblem: e.Level == recorder.Problem, IsRecovery: e.Level == recorder.Recovered, IsFirstSegment: e.Level == recorder.Working,
+			})
 		},
 	}
 	for _, p := range l.Cluster.Backups {

@@ -33,7 +33,10 @@ func (b *backups) run(ctx context.Context) {
 		case <-time.After(b.Pace.Audit):
 		}
 		before := b.spool.read()
-		why := b.findNeed(ctx, before)
+		why, isKnown := b.findNeed(ctx, before)
+		if !isKnown {
+			continue
+		}
 		if why == "" {
 			pause = b.Pace.Probe
 			trouble.end()
@@ -59,20 +62,22 @@ func (b *backups) run(ctx context.Context) {
 	}
 }
 
-// findNeed says why a backup is needed; "" if none is, or if that cannot be known now.
-func (b *backups) findNeed(ctx context.Context, p position) string {
+// findNeed says why a backup is needed; "" if none is. isKnown is false if a destination that does not answer may need one.
+func (b *backups) findNeed(ctx context.Context, p position) (why string, isKnown bool) {
 	if p.Part == 0 {
-		return ""
+		return "", false
 	}
 	if p.OwesBackup {
-		return "users or roles have changed, which a watch does not carry"
+		return "users or roles have changed, which a watch does not carry", true
 	}
+	isKnown = true
 	for _, d := range b.Destinations {
 		listing, cancel := context.WithTimeout(ctx, storeTimeout)
 		waiting, _ := b.spool.list(d.Name) // before the listing, which then has those that are stored meanwhile
 		names, bases, err := d.List(listing)
 		cancel()
 		if err != nil {
+			isKnown = false
 			continue // its uploader reports that, and asks for another audit afterwards
 		}
 		for _, part := range waiting {
@@ -81,10 +86,10 @@ func (b *backups) findNeed(ctx context.Context, p position) string {
 			}
 		}
 		if !canRestore(names, bases, p) {
-			return fmt.Sprintf("%s has none from which the newest revisions can be restored", d.Name)
+			return fmt.Sprintf("%s has none from which the newest revisions can be restored", d.Name), true
 		}
 	}
-	return ""
+	return "", isKnown
 }
 
 // canRestore reports whether the end of the chain can be restored, or can be once the recorder has reached a backup.

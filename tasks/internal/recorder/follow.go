@@ -34,7 +34,6 @@ type following struct {
 	part   *segment.Writer
 	// hasRecords says that the part has a revision or a lease. Other records can wait for the next part that is due.
 	hasRecords bool
-	sealed     time.Time
 	isAudited  bool // the destinations were asked for the backup of this chain
 
 	resumed  probe   // the first of this watch
@@ -53,10 +52,11 @@ type following struct {
 // follow returns why it cannot go on. What has arrived by then is stored.
 func (r *recorder) follow(ctx context.Context, l engine.Look, m member, now probe, onRecording func()) error {
 	f := &following{
-		recorder: r, member: m, onRecording: onRecording, stored: r.spool.read(), part: segment.NewWriter(), sealed: time.Now(),
+		recorder: r, member: m, onRecording: onRecording, stored: r.spool.read(), part: segment.NewWriter(),
 		resumed: now, results: make(chan func() error),
 	}
 	f.next = f.stored
+	clear(r.leases.asked)                                     // their records may have been in a part that was given up
 	if began := r.clock.now(); began.Before(f.stored.Until) { // the clock was set back while the recorder was stopped
 		f.moveClock(began)
 	}
@@ -237,6 +237,7 @@ func (f *following) seal(ctx context.Context) error {
 		return engine.Tag(err, errUnsealed)
 	}
 	f.stored, f.hasRecords, f.sealed, f.firstLate = f.next, false, time.Now(), 0
+	f.hasSealed.Store(true)
 	for _, u := range f.uploaders {
 		wake(u.hasPart)
 	}

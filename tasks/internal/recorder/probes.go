@@ -76,33 +76,50 @@ func (l leases) want(ids []int64) {
 		if len(l.asked) == mostLeases {
 			clear(l.asked)
 		}
-		if !l.asked[id] && len(l.waiting) < mostLeases {
-			l.asked[id] = true
-			l.waiting <- id
+		if !l.asked[id] {
+			l.asked[id] = l.enqueue(id)
 		}
+	}
+}
+
+// enqueue reports false if too many leases wait.
+func (l leases) enqueue(id int64) bool {
+	select {
+	case l.waiting <- id:
+		return true
+	default:
+		return false
 	}
 }
 
 func (f *following) readLeases(ctx context.Context) {
 	for {
-		var lease segment.Lease
 		select {
 		case <-ctx.Done():
 			return
-		case lease.ID = <-f.leases.waiting:
-		}
-		var err error
-		for lease.TTL, err = f.member.readTTL(ctx, lease.ID); err != nil && engine.Sleep(ctx, f.Pace.Probe); { // the leader answers this
-			lease.TTL, err = f.member.readTTL(ctx, lease.ID)
-		}
-		if lease.TTL > 0 {
-			f.hand(ctx, func() error {
-				f.part.Add(segment.AppendNumbers(nil, segment.LeaseKind, lease))
-				f.hasRecords = true
-				return nil
-			})
+		case id := <-f.leases.waiting:
+			if !f.recordLease(ctx, id) {
+				f.leases.enqueue(id) // for the next watch
+				return
+			}
 		}
 	}
+}
+
+// recordLease reports false if the watch has ended first. The leader answers the question, so an election delays it.
+func (f *following) recordLease(ctx context.Context, id int64) bool {
+	ttl, err := f.member.readTTL(ctx, id)
+	for err != nil {
+		if !engine.Sleep(ctx, f.Pace.Probe) {
+			return false
+		}
+		ttl, err = f.member.readTTL(ctx, id)
+	}
+	return ttl <= 0 || f.hand(ctx, func() error {
+		f.part.Add(segment.AppendNumbers(nil, segment.LeaseKind, segment.Lease{ID: id, TTL: ttl}))
+		f.hasRecords = true
+		return nil
+	})
 }
 
 // hashing is the state of the last hash of a watch.

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"filippo.io/age"
@@ -83,6 +84,7 @@ const (
 	Detail    Level = iota // for the log
 	Problem                // writes are not protected, or a gap has opened: somebody should be notified
 	Recovered              // a Problem has ended
+	Working                // each destination has its first segment since the start
 )
 
 // recorder has what lasts longer than one connection.
@@ -93,9 +95,13 @@ type recorder struct {
 	uploaders []*uploader
 	backups   *backups
 
-	endpoints []string // of the members that were seen last
-	watched   string   // the ID of the member that was watched last
-	avoided   string   // the ID of the member whose watch has failed last
+	hasSealed atomic.Bool  // a part, since the start
+	working   atomic.Int64 // how many destinations have got that part
+
+	sealed    time.Time // when the last part was; zero at the start, so that the first is due at once
+	endpoints []string  // of the members that were seen last
+	watched   string    // the ID of the member that was watched last
+	avoided   string    // the ID of the member whose watch has failed last
 	nextHash  time.Time
 	leases    leases
 	breach    *breach // why the next connection has to begin a new chain; nil if nothing is known

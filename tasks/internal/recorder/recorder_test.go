@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -211,6 +212,15 @@ func TestWatchThatSkipsARevision(t *testing.T) {
 	err := f.addRevisions([]revision{{number: 5}, {number: 5}, {number: 7}})
 	if !errors.As(err, new(breach)) || f.next.Last != 5 {
 		t.Errorf("got %v at revision %d, want a breach after 5", err, f.next.Last)
+	}
+}
+
+// TestNeedIsUnknownWithoutAListing guards against a notice that a backup was taken, when only its destination has gone.
+func TestNeedIsUnknownWithoutAListing(t *testing.T) {
+	away := Destination{List: func(context.Context) ([]segment.Name, []segment.Base, error) { return nil, nil, os.ErrDeadlineExceeded }}
+	b := newBackups(&recorder{Options: Options{Destinations: []Destination{away}}, spool: &spool{dir: t.TempDir()}})
+	if why, isKnown := b.findNeed(t.Context(), position{Part: 1}); isKnown {
+		t.Errorf("got the need %q, want it to be unknown", why)
 	}
 }
 

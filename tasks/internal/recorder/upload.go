@@ -8,9 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
@@ -38,7 +41,9 @@ func newUploader(r *recorder, d Destination) *uploader {
 func (u *uploader) run(ctx context.Context) {
 	storing := u.r.watchTrouble("segments are not being stored in "+u.Name, "segments are being stored in "+u.Name+" again")
 	var lastMergeError string
+	countAsWorking := sync.OnceFunc(u.r.countWorking)
 	for {
+		hasSealed := u.r.hasSealed.Load()
 		err := u.storePending(ctx)
 		if ctx.Err() != nil {
 			return
@@ -52,6 +57,9 @@ func (u *uploader) run(ctx context.Context) {
 			wake(u.r.backups.audit) // it may have come back empty
 		}
 		storing.end()
+		if hasSealed {
+			countAsWorking()
+		}
 		if err := u.mergeStored(ctx); err != nil && ctx.Err() == nil && err.Error() != lastMergeError {
 			lastMergeError = err.Error()
 			u.r.report(Detail, "small segments in %s were not merged, which loses nothing: %v", u.Name, err)
@@ -60,6 +68,12 @@ func (u *uploader) run(ctx context.Context) {
 		case <-u.hasPart:
 		case <-ctx.Done():
 		}
+	}
+}
+
+func (r *recorder) countWorking() {
+	if r.working.Add(1) == int64(len(r.Destinations)) {
+		r.report(Working, "segments are being stored in %s", strings.Join(lists.Map(r.Destinations, func(d Destination) string { return d.Name }), ", "))
 	}
 }
 
