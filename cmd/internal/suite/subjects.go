@@ -31,10 +31,10 @@ const (
 )
 
 // usual are the subjects of make test. They need neither root nor Temporal.
-var usual = []string{units, "kills", "failures", "matrix", "drills", "plans", "keys", "scripts", "faults", "tasks", "library"}
+var usual = []string{units, "kills", "failures", "matrix", "drills", "plans", "keys", "recording", "scripts", "faults", "tasks", "library"}
 
 // explored are the subjects of make explore.
-var explored = []string{"drills", "installations", "reversible", "kills", "matrix", "plans", "keys", "faults", "lab"}
+var explored = []string{"drills", "installations", "reversible", "kills", "matrix", "plans", "keys", "recording", "faults", "lab"}
 
 var (
 	sandboxTools = []string{"etcd", "versitygw"}
@@ -90,6 +90,7 @@ var groups = []group{
 	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, list: variants(4), tools: sandboxTools},
 	{subject: "plans", pkg: "truthtest", take: 2, list: scenarios(10), tools: sandboxTools},
 	{subject: "keys", pkg: "keystest", take: 1, search: 1, tools: sandboxTools},
+	{subject: "recording", pkg: "recordtest", take: 2, list: variants(2), search: 1, tools: sandboxTools},
 	{subject: "drills", pkg: "drilltest", tests: "TestPairs", list: scenarios(0), search: 8, tools: sandboxTools},
 	// Members that refuse each other's certificates repeat the TLS handshake without end.
 	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults/[a-z]+-certificates?-expired/", list: variants(1), weight: 2, tools: sandboxTools},

@@ -27,7 +27,7 @@ func (n network) survey(id string, endpoints []string) (c world.Cluster) {
 	}
 	for e, of := range n {
 		if of == c.ID {
-			c.Members = append(c.Members, world.Member{ID: e, Endpoint: e, ClientURLs: []string{e}, Health: world.Healthy})
+			c.Members = append(c.Members, world.Member{ID: e, Name: e, Endpoint: e, ClientURLs: []string{e}, Health: world.Healthy})
 		}
 	}
 	return c
@@ -64,6 +64,34 @@ func TestFollow(t *testing.T) {
 				t.Errorf("after an update: got %+v", c)
 			}
 		})
+	}
+}
+
+func TestFollowRestores(t *testing.T) {
+	seen := network{"a": "1", "b": "1"}
+	for name, test := range map[string]struct {
+		networks []network
+		want     string // ID and endpoints after the last
+	}{
+		"restored":                   {[]network{seen, {"a": "2", "b": "2"}}, "2 [a b]"},
+		"restored twice":             {[]network{seen, {"a": "2", "b": "2"}, {"a": "3"}}, "3 [a]"},
+		"restored, and down":         {[]network{seen, {"a": "2"}, nil}, "2 [a]"},
+		"the stated was never seen":  {[]network{{"a": "2", "b": "2"}}, "1 [a b]"},
+		"another cluster on a host":  {[]network{seen, {"a": "2", "x": "2"}}, "1 [a b]"},
+		"another cluster on a spare": {[]network{seen, {"spare": "2"}}, "1 [a b]"},
+	} {
+		o, state := &Origin{ClusterID: "1", Spares: []string{"spare"}}, t.TempDir()
+		var got string
+		for _, n := range test.networks {
+			c, err := o.FollowRestores(engine.Cluster{ID: "1", Endpoints: []string{"a", "b"}}, state, n.survey)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = fmt.Sprint(c.ID, " ", c.Endpoints)
+		}
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
 	}
 }
 
