@@ -1,6 +1,6 @@
 playbook "schedule" {
   language    = 1
-  version     = "1.1.0"
+  version     = "1.2.0"
   description = "Run a playbook regularly on a host, or remove the schedule. The command etcdplay schedule runs this playbook, with its variables."
 }
 
@@ -126,6 +126,28 @@ variable "metrics" {
   description = "With remove, the file that the service wrote for Prometheus' node exporter."
 }
 
+variable "recorder_units" {
+  type        = map(string)
+  default     = {}
+  description = "The units of a recorder, for a continuous backup. The contents, by path."
+}
+
+variable "recorder_script" {
+  default     = ""
+  description = "The content of recorder.sh beside the binary, which starts and stops these units."
+}
+
+variable "recorder_restarts" {
+  default     = true
+  description = "Restart the recorder, because it does not work, or one of its files changes."
+}
+
+variable "recorder_obsolete" {
+  type        = list(string)
+  default     = []
+  description = "The paths of the units of a recorder that is to be removed."
+}
+
 locals {
   host     = coalesce(var.host, localhost)
   user     = var.user
@@ -133,6 +155,38 @@ locals {
   settings = "/etc/${var.name}"
   program  = "/opt/${var.name}"
   state    = "/var/lib/${var.name}"
+  recorder = "${local.program}/recorder.sh"
+}
+
+# It comes first, because it needs the settings that the recorder has run with.
+phase "end_recording" {
+  description = "Stop the recorder, note in the backup destinations that this is on purpose, and remove its units."
+  when        = length(var.recorder_obsolete) > 0
+  on          = local.host
+
+  task "exec" "stop_recorder" {
+    on   = local.host
+    argv = ["/bin/sh", local.recorder, "stop"]
+  }
+
+  # A destination that is gone must not keep the recorder from being removed.
+  task "exec" "end_recording" {
+    on            = local.host
+    argv          = ["/bin/sh", local.recorder, "end"]
+    success_codes = [0, 3]
+  }
+
+  task "remove" "recorder_units" {
+    for_each = var.recorder_obsolete
+    path     = each.value
+  }
+
+  task "exec" "forget_recorder" {
+    on   = local.host
+    argv = ["systemctl", "daemon-reload"]
+  }
+
+  task "remove" "old_recorder_script" { path = local.recorder }
 }
 
 phase "install" {
@@ -298,6 +352,25 @@ phase "start" {
   }
 }
 
+phase "record" {
+  description = "Install the recorder."
+  when        = length(var.recorder_units) > 0
+  on          = local.host
+
+  task "file" "recorder_script" {
+    path    = local.recorder
+    content = var.recorder_script
+    mode    = "0644"
+  }
+
+  task "file" "recorder_unit" {
+    for_each = var.recorder_units
+    path     = each.key
+    content  = each.value
+    mode     = "0644"
+  }
+}
+
 phase "obsolete" {
   description = "Remove what the service no longer needs."
   when        = length(var.obsolete) > 0
@@ -307,6 +380,17 @@ phase "obsolete" {
     on        = local.host
     path      = "${local.settings}/${each.value}"
     recursive = true
+  }
+}
+
+phase "start_recording" {
+  description = "Start the recorder, and wait until each backup destination has a new segment."
+  when        = length(var.recorder_units) > 0 && var.recorder_restarts
+
+  task "exec" "start_recorder" {
+    on      = local.host
+    argv    = ["/bin/sh", local.recorder, "start"]
+    timeout = "20m"
   }
 }
 
@@ -325,4 +409,12 @@ phase "remove" {
     path      = each.value
     recursive = true
   }
+}
+
+output "recording" {
+  value = (
+    task.end_recording.exit_code != 3 ? null :
+    "WARNING: a backup destination could not be told that the recording has ended, so check will warn of a stopped recorder. When it can be reached: `etcdplay record --end`"
+  )
+  description = "A warning if the end of the recording could not be noted; otherwise null."
 }

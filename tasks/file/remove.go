@@ -120,9 +120,9 @@ func isLeftByRun(l engine.Look, p string) bool {
 	return false
 }
 
-// scheduled matches the directories that the playbook schedule creates, and the metrics that its
+// scheduled matches the directories that the playbook schedule creates, the units of its recorder, and the metrics that its
 // services write. Nobody else has such names.
-var scheduled = lazyregexp.New(`^/(etc|opt|var/lib)/etcdplay-[^/]+(/.+)?$|/etcdplay-[^/]+\.prom$`)
+var scheduled = lazyregexp.New(`^/(etc|opt|var/lib)/etcdplay-[^/]+(/.+)?$|/etcdplay-[^/]+\.prom$|^/etc/systemd/system/etcdplay-(record|refresh)-[^/]+\.(service|timer)$`)
 
 // isWithin reports whether p is root or below it. A root that ends in ".*" matches all
 // paths with that prefix in the same directory.

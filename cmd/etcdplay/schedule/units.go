@@ -156,6 +156,22 @@ After=network-online.target
 
 [Service]
 `, j.description())
+	b.WriteString(j.formatPreparation())
+	fmt.Fprintf(&b, "ExecStart=%s\n", commandLine(run))
+	help := fmt.Sprintf(`echo "$SERVICE_RESULT" >%s; [ "$SERVICE_RESULT" = success ] || echo "<3>%s has failed; the reason is above. To run it again: systemctl start %s. To continue a run that was interrupted: %s resume"`,
+		path.Join(j.State(), LastResult), j.description(), j.Name(), withinDoubleQuotes(j.Shell()))
+	fmt.Fprintf(&b, "ExecStopPost=%s\n", commandLine([]string{"/bin/sh", "-c", help}))
+	fmt.Fprintf(&b, "ExecStopPost=-%s schedule --report-kill\n", j.Program())
+	if j.Textfile != "" {
+		b.WriteString(j.formatMetrics("ExecStopPost", "backups.prom", j.Name()))
+	}
+	b.WriteString("\n" + formatSettings(j.settings(j.Origin())))
+	return b.String()
+}
+
+// formatPreparation returns the lines with what root does before a service starts.
+func (j Job) formatPreparation() string {
+	var b strings.Builder
 	for _, dir := range j.Backups {
 		// Backups that root has made by hand would be out of reach. If the directory is gone, the run
 		// reports that, and stores the backup in the other places.
@@ -164,21 +180,21 @@ After=network-online.target
 	for _, command := range j.copyCommands() { // if the files are gone for a while, the last copies still work
 		fmt.Fprintf(&b, "ExecStartPre=-+%s\n", commandLine(command))
 	}
-	fmt.Fprintf(&b, "ExecStart=%s\n", commandLine(run))
-	help := fmt.Sprintf(`echo "$SERVICE_RESULT" >%s; [ "$SERVICE_RESULT" = success ] || echo "<3>%s has failed; the reason is above. To run it again: systemctl start %s. To continue a run that was interrupted: %s resume"`,
-		path.Join(j.State(), LastResult), j.description(), j.Name(), withinDoubleQuotes(j.Shell()))
-	fmt.Fprintf(&b, "ExecStopPost=%s\n", commandLine([]string{"/bin/sh", "-c", help}))
-	fmt.Fprintf(&b, "ExecStopPost=-%s schedule --report-kill\n", j.Program())
-	if j.Textfile != "" {
-		// Only root may write to the exporter's folder. It copies a link as a link, so that the
-		// user of the service cannot have it read another file.
-		own, temporary := j.State()+"/backups.prom", path.Join(j.Textfile, "."+j.Name())
-		fmt.Fprintf(&b, "ExecStopPost=-%s\n", commandLine(append([]string{j.Program(), "backups", "--textfile=" + own}, j.inventory()...)))
-		publish := "umask 022 && " + advice.Shell("cp", "-P", own, temporary) + " && " + advice.Shell("mv", "-f", temporary, j.Metrics())
-		fmt.Fprintf(&b, "ExecStopPost=+%s\n", commandLine([]string{"/bin/sh", "-c", publish}))
-	}
-	b.WriteString("\n" + strings.ReplaceAll(strings.Join(j.settings(j.Origin()), "\n"), "%", "%%") + "\n")
 	return b.String()
+}
+
+// formatMetrics returns the lines with which a unit writes the metrics to a file in the state folder, and publishes them.
+// Only root may write to the exporter's folder. It copies a link as a link, so that the user of the service cannot have
+// it read another file.
+func (j Job) formatMetrics(setting, file, unit string) string {
+	own, temporary := path.Join(j.State(), file), path.Join(j.Textfile, "."+unit)
+	write := append([]string{j.Program(), "backups", "--textfile=" + own}, j.inventory()...)
+	publish := "umask 022 && " + advice.Shell("cp", "-P", own, temporary) + " && " + advice.Shell("mv", "-f", temporary, j.Metrics())
+	return fmt.Sprintf("%[1]s=-%[2]s\n%[1]s=+%[3]s\n", setting, commandLine(write), commandLine([]string{"/bin/sh", "-c", publish}))
+}
+
+func formatSettings(settings []string) string {
+	return strings.ReplaceAll(strings.Join(settings, "\n"), "%", "%%") + "\n"
 }
 
 // settings are those of the service but for its commands. The trial has them too. origin is the value of

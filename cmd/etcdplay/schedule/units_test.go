@@ -30,7 +30,15 @@ func TestUnits(t *testing.T) {
 	for name, job := range jobs() {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			for suffix, text := range map[string]string{".service": job.Service(), ".timer": job.Timer(), ".sh": job.TrialScript()} {
+			texts := map[string]string{".service": job.Service(), ".timer": job.Timer(), ".sh": job.TrialScript()}
+			if job.Textfile != "" {
+				recorder := Recorder{job}
+				texts["-recorder.sh"] = recorder.Script()
+				for file, text := range recorder.Units() {
+					texts["-"+strings.Split(filepath.Base(file), "-")[1]+filepath.Ext(file)] = text
+				}
+			}
+			for suffix, text := range texts {
 				golden := filepath.Join("testdata", name+suffix)
 				if *update {
 					if err := os.WriteFile(golden, []byte(text), 0o644); err != nil {
@@ -50,7 +58,7 @@ func TestUnits(t *testing.T) {
 			if _, err := exec.LookPath("systemd-analyze"); err != nil {
 				conntest.Skip(t, "systemd-analyze is not installed")
 			}
-			files := []string{filepath.Join(dir, job.Name()+".service"), filepath.Join(dir, job.Name()+".timer")}
+			files, _ := filepath.Glob(filepath.Join(dir, "*.[st][ei]*")) // services and timers; the pattern is valid
 			out, err := exec.Command("systemd-analyze", append([]string{"verify", "--man=no"}, files...)...).CombinedOutput()
 			if err != nil || strings.Contains(string(out), job.Name()) {
 				t.Errorf("systemd-analyze verify: %v\n%s", err, out)

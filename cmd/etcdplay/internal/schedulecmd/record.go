@@ -23,7 +23,7 @@ import (
 // Record returns the command that records a continuous backup.
 func Record(ui *console.Console) *cobra.Command {
 	var t site.Target
-	var end bool
+	var end, reportsStop bool
 	cmd := &cobra.Command{
 		Use:   "record [PLAYBOOK]",
 		Short: "record every change of a cluster, for a continuous backup",
@@ -45,6 +45,9 @@ destination fails, but keeps trying.`,
 		Args:              console.Takes(0, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
+			if reportsStop {
+				return reportStop(ui.Site)
+			}
 			r, err := openRecorder(ui, cmp.Or(cmp.Or(args...), "backup"), t)
 			if err != nil {
 				return err
@@ -59,6 +62,8 @@ destination fails, but keeps trying.`,
 	}
 	ui.AddTargetFlags(cmd, &t)
 	cmd.Flags().BoolVar(&end, "end", false, "note that the recording was stopped on purpose, so that check does not warn of it")
+	cmd.Flags().BoolVar(&reportsStop, "report-stop", false, "for the service: send a notification if it was killed or has failed")
+	cmd.Flags().Lookup("report-stop").Hidden = true
 	return cmd
 }
 
@@ -126,6 +131,9 @@ func (r *recorder) run(ctx context.Context) error {
 	defer notices.finish()
 	recording := backup.Recording{Look: r.access.look, Host: r.access.host, TakeBackup: r.takeBackup}
 	recording.Report = func(e backup.RecordingEvent) {
+		if e.IsFirstSegment {
+			e = r.noteFirstSegment(e)
+		}
 		r.log(e)
 		if e.IsProblem || e.IsRecovery {
 			notices.add(e)
@@ -136,6 +144,18 @@ func (r *recorder) run(ctx context.Context) error {
 	}
 	r.log(backup.RecordingEvent{Text: "the recorder has stopped"})
 	return nil
+}
+
+// noteFirstSegment makes the event a recovery if a stop of the service was reported.
+func (r *recorder) noteFirstSegment(e backup.RecordingEvent) backup.RecordingEvent {
+	wasReported, err := noteWorking(r.ui.Site)
+	if err != nil {
+		r.log(backup.RecordingEvent{Text: "cannot note that the recorder works: " + err.Error()})
+	}
+	if wasReported {
+		e.Text, e.IsRecovery = "the recorder works again, and "+e.Text, true
+	}
+	return e
 }
 
 func (r *recorder) end(ctx context.Context) error {

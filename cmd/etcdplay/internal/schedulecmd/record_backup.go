@@ -60,7 +60,7 @@ func (r *recorder) takeBackup(ctx context.Context) error {
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = stopPatience
 	if output, err := cmd.Output(); err != nil {
-		return fmt.Errorf("%s (%w; the runs are in %s)", cmp.Or(findFailure(output), "the playbook did not finish"), err, filepath.Join(home, "etcdplay"))
+		return fmt.Errorf("%s (%w)", cmp.Or(findFailure(output), "the playbook did not finish"), err)
 	}
 	return nil
 }

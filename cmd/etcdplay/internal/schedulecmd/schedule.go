@@ -33,6 +33,8 @@ type scheduleFlags struct {
 	on, at, textfile string
 	remove, yes, dry bool
 	reportKill       bool
+	// continuous says that a recorder is wanted. Unless isContinuousStated, that is so if the host has one.
+	continuous, isContinuousStated bool
 }
 
 // Schedule returns the command. listAtTemporal prints the schedules that are no timers.
@@ -48,21 +50,28 @@ Before the timer starts, the service is tested: a backup is run once, and a
 playbook that changes the cluster is only planned. Missed runs are caught up.
 Run the same command again to update everything, or use --remove to remove it.
 
+With --continuous, the host also gets a service that records every change between
+the backups, so that a restore can go to any moment. The command succeeds when it
+has stored its first segment. Later updates keep the recorder, also without the
+flag; --continuous=false removes only the recorder.
+
 Without PLAYBOOK, lists the timers of a host, including those of fleet runs, and
 says which have an outdated copy of the inventory. With $ETCDPLAY_TEMPORAL, it
 also lists the schedules on that server.`,
 		Example: `  etcdplay schedule backup --on nas
+  etcdplay schedule backup --on nas --continuous
   sudo etcdplay schedule defrag --on here --at "Sun 04:00"
   etcdplay schedule --on nas
   etcdplay schedule backup --on nas --remove`,
 		Args:              console.Takes(0, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
-		RunE: func(_ *cobra.Command, args []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			f.isContinuousStated = cmd.Flags().Changed("continuous")
 			switch {
 			case f.reportKill:
 				operation.ReportKill(ui.Site)
 				return nil
-			case len(args) == 0 && (f.remove || f.at != ""):
+			case len(args) == 0 && (f.remove || f.at != "" || f.isContinuousStated):
 				return exit.Usagef("", "Name the playbook: %s.", advice.Command("schedule", "PLAYBOOK"))
 			case len(args) == 0 && f.on == "":
 				return errors.Join(listSchedules(ui, f), listAtTemporal(ui))
@@ -72,6 +81,8 @@ also lists the schedules on that server.`,
 				return exit.Usagef("", "Name the host with --on HOST, or write --on %s for this machine.", timers.Here)
 			case !site.FitsUnit.MatchString(site.UnitName(args[0])):
 				return exit.Usagef("", "A systemd unit cannot have the name %q. Rename the playbook, with letters, digits, dots and dashes.", site.UnitName(args[0]))
+			case f.remove && f.isContinuousStated:
+				return exit.Usagef("", "--remove removes both the timer and the recorder. To remove only the recorder, use --continuous=false without --remove.")
 			case !f.dry && !f.yes && !ui.CanAsk():
 				return console.NoTerminal("--yes does it without asking; --dry-run shows what would be done.")
 			}
@@ -88,6 +99,7 @@ also lists the schedules on that server.`,
 	cmd.Flags().StringVar(&f.on, "on", "", "`HOST` of the inventory that runs the playbook, or "+timers.Here)
 	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` in the format of systemd's OnCalendar= (default: every night between 4:00 and 4:30)")
 	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`DIR` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
+	cmd.Flags().BoolVar(&f.continuous, "continuous", false, "also record every change between the backups, with a service that always runs")
 	cmd.Flags().BoolVar(&f.remove, "remove", false, "remove the timer and everything that belongs to it; backups stay")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "answer all ordinary questions with yes")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "show the plan, without changing anything")
@@ -107,6 +119,10 @@ func schedulePlaybook(ui *console.Console, ref string, f scheduleFlags) error {
 	}
 	ui.Notice("schedule", "", fmt.Sprintf("%s now runs regularly on %s, as user %s. To run it now, on that host: systemctl start %s. Its log: journalctl -u %[4]s.",
 		ref, timers.HostTitle(f.on), origin.User, origin.Job().Name()))
+	if origin.IsContinuous() {
+		ui.Notice("schedule", "", fmt.Sprintf("The recorder runs there too, and has stored a segment in each backup destination. Its log: journalctl -u %s. To see what can be restored: %s",
+			schedule.Recorder{Job: origin.Job()}.Name(), advice.Inline("backups")))
+	}
 	state, err := ui.Site.StateDir()
 	if err != nil {
 		return err
@@ -161,6 +177,19 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	}
 
 	job := schedule.Job{Playbook: site.UnitName(ref), Cluster: op.Program.Cluster.Name, Source: site.UnitName(ref), At: f.at}
+	hadRecorder, err := hasRecorder(in.Ctx, host, job)
+	if err != nil {
+		return nil, nil, err
+	}
+	if hadRecorder && !f.isContinuousStated {
+		f.continuous = true
+		ui.Notice("schedule", "", "The recorder on "+timers.HostTitle(f.on)+" stays, and is updated too. To remove it, add --continuous=false.")
+	}
+	if f.continuous {
+		if err := checkRecordable(ref, pb, op.Program); err != nil {
+			return nil, nil, err
+		}
+	}
 	target := schedule.Target{Places: usedPlaces(pb, op.Program.Inputs), Env: ui.Site.Env}
 	if f.on != timers.Here {
 		target.Host = spec.Name
@@ -217,16 +246,18 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		return nil, nil, err
 	}
 	origin.User = job.User
-	if vars, err = listVariables(in.Ctx, host, job, files, operation.LeavesCluster(op.Program)); err != nil {
+	if vars, err = listVariables(in.Ctx, host, job, files, origin, operation.LeavesCluster(op.Program)); err != nil {
 		return nil, nil, err
 	}
-	vars["origin"] = cty.StringVal(origin.Text())
+	if hadRecorder && !f.continuous {
+		removeRecorder(job, vars)
+	}
 	return origin, vars, nil
 }
 
 // listVariables returns the values with which the playbook schedule installs a job on a host. mayRun says that
 // the job does no harm at any time, so that the trial can be a real run.
-func listVariables(ctx context.Context, host conn.Host, job schedule.Job, files schedule.Files, mayRun bool) (map[string]cty.Value, error) {
+func listVariables(ctx context.Context, host conn.Host, job schedule.Job, files schedule.Files, origin *timers.Origin, mayRun bool) (map[string]cty.Value, error) {
 	obsolete, err := obsoleteFiles(ctx, host, job, files)
 	if err != nil {
 		return nil, err
@@ -247,13 +278,18 @@ func listVariables(ctx context.Context, host conn.Host, job schedule.Job, files 
 	if err != nil {
 		return nil, err
 	}
-	return map[string]cty.Value{
+	vars := map[string]cty.Value{
+		"origin":  cty.StringVal(origin.Text()),
 		"program": cty.StringVal(program), "service": cty.StringVal(job.Service()), "timer": cty.StringVal(job.Timer()),
 		"user": cty.StringVal(job.User), "folders": stringList(files.Folders()), "backups": stringList(files.Backups), "closed": stringMap(closed),
 		"trial": stringList(job.Trial()), "trial_script": cty.StringVal(job.TrialScript()), "trial_runs": cty.BoolVal(mayRun && !proven),
 		"files": stringMap(files.Texts), "copies": stringMap(files.Copies), "secrets": stringMap(files.Secrets),
 		"obsolete": stringList(obsolete), "hidden": stringMap(files.Hidden), "hidden_names": stringList(slices.Sorted(maps.Keys(files.Hidden))),
-	}, nil
+	}
+	if origin.IsContinuous() {
+		err = addRecorder(ctx, host, job, origin.Text(), proven, vars)
+	}
+	return vars, err
 }
 
 // planScheduled plans the playbook. One that would fail now is not scheduled.
@@ -274,15 +310,23 @@ func planScheduled(ctx context.Context, ui *console.Console, op *operation.Bindi
 func unschedule(ui *console.Console, ref string, f scheduleFlags) error {
 	job := schedule.Job{Playbook: site.UnitName(ref)}
 	var service []byte
+	var hadRecorder bool
 	err := onScheduleHost(ui, f, func(ctx context.Context, host conn.Host, cluster string) (err error) {
 		job.Cluster = cluster
+		if hadRecorder, err = hasRecorder(ctx, host, job); err != nil {
+			return err
+		}
 		service, err = readIfThere(ctx, host, "/etc/systemd/system/"+job.Name()+".service")
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	err = runSchedule(ui, job, f, map[string]cty.Value{"remove": cty.True, "metrics": cty.StringVal(schedule.MetricsOf(string(service)))})
+	vars := map[string]cty.Value{"remove": cty.True, "metrics": cty.StringVal(schedule.MetricsOf(string(service)))}
+	if hadRecorder {
+		removeRecorder(job, vars)
+	}
+	err = runSchedule(ui, job, f, vars)
 	if err != nil || f.dry {
 		return err
 	}

@@ -76,6 +76,9 @@ func printSchedules(ui *console.Console, all []timers.Timer, on, remarks string)
 		}
 		records = append(records, render.Record{Message: t.Playbook + " on " + subject, Type: "scheduled", Data: t})
 		fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\t%s\n", t.Playbook, cmp.Or(t.Cluster, "(fleet)"), report.TimeOr(t.Last, "-"), cmp.Or(t.Result, "-"), next, t.Unit)
+		if r := t.Recorder; r != nil {
+			fmt.Fprintf(&b, "(recorder)\t%s\t-\t%s\t-\t%s\n", t.Cluster, r.State, r.Unit)
+		}
 	}
 	ui.Result(report.Table(b.String())+remarks, records...)
 }

@@ -34,6 +34,9 @@ func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref str
 			o.Arguments = append(o.Arguments, flag, value)
 		}
 	}
+	if f.continuous {
+		o.Arguments = append(o.Arguments, timers.ContinuousFlag)
+	}
 	add("--at", f.at)
 	add("--textfile", f.textfile)
 	for _, file := range f.VarsFiles {

@@ -24,8 +24,15 @@ type Timer struct {
 	Next     time.Time `json:"next,omitzero"`
 	Active   bool      `json:"active"`             // else it starts nothing
 	Outdated []string  `json:"outdated,omitempty"` // see Compare
+	Recorder *Recorder `json:"recorder,omitempty"` // nil without a continuous backup
 
 	Origin *Origin `json:"-"` // nil for a fleet run, and for a timer of an earlier release
+}
+
+// Recorder is the service of a continuous backup beside a timer.
+type Recorder struct {
+	Unit  string `json:"unit"`
+	State string `json:"state"` // "running", "restarting" or "stopped"
 }
 
 // Compare sets Outdated. on is the host that has the timer. It does nothing for a timer of another cluster, or
@@ -110,9 +117,24 @@ func parseList(text string) (all []Timer) {
 			Next: parseTimestamp(p["NextElapseUSecRealtime"]), Origin: ParseOrigin([]byte(p["Origin"])),
 		}
 		t.Last, t.Result = findResult(p, units[name+".service"])
+		t.Recorder = findRecorder(t, units)
 		all = append(all, t)
 	}
 	return all
+}
+
+// findRecorder also takes the word of the origin, because systemd does not list a service that is stopped and disabled.
+func findRecorder(t Timer, units map[string]map[string]string) *Recorder {
+	name := schedule.Recorder{Job: schedule.Job{Playbook: t.Playbook, Cluster: t.Cluster}}.Name()
+	switch state := units[name+".service"]["ActiveState"]; {
+	case state == "active":
+		return &Recorder{name, "running"}
+	case state == "activating", state == "deactivating":
+		return &Recorder{name, "restarting"}
+	case t.Origin != nil && t.Origin.IsContinuous():
+		return &Recorder{name, "stopped"}
+	}
+	return nil
 }
 
 // findResult returns when and how the last run has ended. The file with the result outlasts a reboot, but

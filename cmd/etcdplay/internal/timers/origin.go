@@ -46,6 +46,12 @@ func (o *Origin) Job() schedule.Job {
 	return schedule.Job{Playbook: o.Playbook, Cluster: o.Cluster, User: o.User}
 }
 
+// ContinuousFlag is among the arguments of a timer that has a recorder beside it.
+const ContinuousFlag = "--continuous"
+
+// IsContinuous reports whether the timer was installed with a recorder.
+func (o *Origin) IsContinuous() bool { return slices.Contains(o.Arguments, ContinuousFlag) }
+
 // Text returns the content of the file.
 func (o *Origin) Text() string {
 	text, _ := json.MarshalIndent(o, "", "  ") // has only strings and numbers
