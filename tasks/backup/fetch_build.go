@@ -50,7 +50,7 @@ func (s sources) fetchMoment(ctx context.Context) (f fetched, err error) {
 	case len(t.routes) == 0:
 		f, err = s.fetchChosen(ctx, t.backup)
 	default:
-		f, err = s.build(ctx, t.routes)
+		f, err = s.build(ctx, t)
 	}
 	switch {
 	case err != nil && unlisted != nil:
@@ -72,7 +72,8 @@ func (s sources) fetchMoment(ctx context.Context) (f fetched, err error) {
 // buildAgain builds the snapshot of a plan, whose file is gone.
 func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, error) {
 	end := goal{moment: moment{revision: planned.Built.Revision}, lastPart: planned.Built.LastPart}
-	f, err := s.build(ctx, []route{{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end}})
+	way := route{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end}
+	f, err := s.build(ctx, target{routes: []route{way}})
 	if err != nil {
 		return fetched{}, err
 	}
@@ -83,45 +84,76 @@ func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, erro
 	return planned, nil
 }
 
+// build returns the snapshot of the first route that works.
+func (s sources) build(ctx context.Context, t target) (fetched, error) {
+	var failures []error
+	for _, way := range t.routes {
+		f, failed := s.follow(ctx, way)
+		failures = append(failures, failed...)
+		if f != nil {
+			f.Notes = append(f.Notes, lists.Map(failures, func(err error) string { return "not used: " + oneLine(err) })...)
+			return *f, nil
+		}
+	}
+	lastGood := s.findLastGood(ctx, failures, t.shorter)
+	text := oneLine(errors.Join(failures[:min(len(failures), mostFailuresShown)]...))
+	switch {
+	case ctx.Err() != nil:
+		return fetched{}, ctx.Err()
+	case lastGood.revision == 0:
+		return fetched{}, fmt.Errorf("%s. %s lists the backups, which can be restored by their names", text, advice.Inline("backups"))
+	}
+	return fetched{}, fmt.Errorf("%s. The last good moment is %s", text, s.offer(lastGood))
+}
+
+const mostFailuresShown = 3
+
 // mostMismatches is how many backups are tried that turn out to be of another history than the segments. Each costs a
 // download and a build, and after several the fault is that of the segments.
 const mostMismatches = 3
 
-// build returns the snapshot of the first route and base that work.
-func (s sources) build(ctx context.Context, routes []route) (fetched, error) {
-	var failures []string
-	var furthest *brokenChain
-	for _, way := range routes {
-		mismatches := 0
-		for _, base := range way.bases {
-			f, err := s.buildFrom(ctx, way, base)
-			if err == nil {
-				f.Notes = append(f.Notes, lists.Map(failures, func(text string) string { return "not used: " + text })...)
-				return f, nil
-			}
-			if ctx.Err() != nil {
-				return fetched{}, ctx.Err()
-			}
-			failures = lists.AppendNew(failures, oneLine(err))
-			if broken, ok := errors.AsType[*brokenChain](err); ok { // an earlier backup needs the same segments
-				if furthest == nil || broken.lastGood.revision > furthest.lastGood.revision {
-					furthest = broken
-				}
-				break
-			}
-			if failed, ok := errors.AsType[*onhost.Error](err); ok && failed.Code == rebuild.CodeOtherHistory {
-				mismatches++
-			}
-			if mismatches == mostMismatches {
-				break
+// follow returns the snapshot from the first base that works, or nil, and the errors of the others that were tried.
+func (s sources) follow(ctx context.Context, way route) (_ *fetched, failures []error) {
+	mismatches := 0
+	for _, base := range way.bases {
+		f, err := s.buildFrom(ctx, way, base)
+		if err == nil {
+			return &f, failures
+		}
+		failures = append(failures, err)
+		if failed, ok := errors.AsType[*onhost.Error](err); ok && failed.Code == rebuild.CodeOtherHistory {
+			mismatches++
+		}
+		_, isBroken := errors.AsType[*brokenChain](err) // an earlier backup needs the same segments
+		if isBroken || mismatches == mostMismatches || ctx.Err() != nil {
+			break
+		}
+	}
+	return nil, failures
+}
+
+// findLastGood returns the highest revision that the failed attempts or a shorter route reach; zero if none does.
+func (s sources) findLastGood(ctx context.Context, failures []error, shorter []route) (last edge) {
+	noteBreaks := func(failures []error) {
+		for _, err := range failures {
+			if broken, ok := errors.AsType[*brokenChain](err); ok && broken.lastGood.revision > last.revision {
+				last = broken.lastGood
 			}
 		}
 	}
-	text := strings.Join(failures[:min(len(failures), mostMismatches)], "; ")
-	if furthest != nil {
-		return fetched{}, fmt.Errorf("%s. The last good moment is %s", text, s.offer(furthest.lastGood))
+	noteBreaks(failures)
+	for _, way := range shorter {
+		if way.goal.revision <= last.revision {
+			continue
+		}
+		f, failed := s.follow(ctx, way)
+		noteBreaks(failed)
+		if f != nil {
+			_ = os.Remove(f.Path) // or removeOld does it
+			last = edge{moment{f.Built.Revision, f.Built.Time}, f.Name}
+		}
 	}
-	return fetched{}, fmt.Errorf("%s. %s lists the backups, which can be restored by their names", text, advice.Inline("backups"))
+	return last
 }
 
 // brokenChain is the error for segments that cannot be read up to the goal.

@@ -34,7 +34,8 @@ func TestMain(m *testing.M) {
 // tape is a continuous backup of one key, to which revision N is written in minute N. Part P has the revisions 2P+1 and 2P+2.
 type tape struct {
 	*testing.T
-	look engine.Look
+	look  engine.Look
+	chain string
 	// edit may change the times of a revision before it is recorded.
 	edit func(*segment.Revision)
 }
@@ -42,7 +43,7 @@ type tape struct {
 func newTape(t *testing.T, places ...string) *tape {
 	l := engine.Look{RunID: "run1", StateDir: t.TempDir(), Say: func(string, ...any) {}, Progress: func(int64, int64) {}}
 	l.Cluster = engine.Cluster{Name: "demo", ID: "c1"}
-	p := &tape{T: t, look: l, edit: func(*segment.Revision) {}}
+	p := &tape{T: t, look: l, chain: "0123abcd", edit: func(*segment.Revision) {}}
 	for _, name := range places {
 		p.look.Cluster.Backups = append(p.look.Cluster.Backups, engine.BackupPlace{Name: name, Directory: t.TempDir()})
 		p.check(os.MkdirAll(p.locate(name, segmentFolder), 0o700))
@@ -97,7 +98,7 @@ func (p *tape) storeParts(place string, first, last int64) string {
 	var content []byte
 	var name segment.Name
 	for number := first; number <= last; number++ {
-		h := segment.Header{Chain: segment.Chain{ClusterID: "c1", ID: "0123abcd", Cause: segment.Started}, Number: number}
+		h := segment.Header{Chain: segment.Chain{ClusterID: "c1", ID: p.chain, Cause: segment.Started}, Number: number}
 		h.Span = segment.Span{After: 2 * number, Last: 2*number + 2, From: minute(int(2 * number)), Until: minute(int(2*number + 2))}
 		w := segment.NewWriter()
 		for revision := h.After + 1; revision <= h.Last; revision++ {
@@ -212,6 +213,18 @@ func TestFetchMomentAroundDamage(t *testing.T) {
 	p.storeParts("far", 5, 5)
 	p.storeParts("near", 6, 6)
 	p.expect("latest", 14, 2, "read from another copy: in near")
+}
+
+func TestFetchMomentOfSecondRecorder(t *testing.T) {
+	p := newTape(t, "near")
+	p.storeBackup("near", 2, "")
+	p.alter(p.storeParts("near", 1, 1))
+	p.storeParts("near", 2, 4)
+	p.chain = "4567abcd"
+	p.storeParts("near", 1, 3)
+	_, err := p.fetch("latest")
+	wantError(t, err, "checksum", "pass --var at=8")
+	p.expect(8, 8, 2, "not used: the recording cannot be read after revision 2")
 }
 
 func TestFetchMomentFromEarlierBackup(t *testing.T) {

@@ -35,6 +35,8 @@ func newHoldings(w wanted, backups []Backup, names []segment.Name, spell func(an
 type target struct {
 	routes []route // the best first; all lead to the same state
 	backup choice
+	// shorter are the routes of other recorders, which end before latest. They are never taken, but may be offered.
+	shorter []route
 }
 
 // route leads from a backup through the segments of one chain to a goal.
@@ -86,10 +88,11 @@ func (h holdings) chooseLatest() (t target, err error) {
 		return t, err
 	}
 	for _, r := range following {
-		if r.Last < end.revision {
-			break
-		}
 		way := h.routeToRevision(r, r.Last)
+		if r.Last < end.revision {
+			t.shorter = append(t.shorter, way)
+			continue
+		}
 		way.notes = append(way.notes, "the recording ends at "+showTime(r.Until))
 		way.notes = append(way.notes, h.noteNewerBackups(end)...)
 		way.doubts = slices.Concat(h.doubtsOnBase(way.bases[0], usable), passedOver)

@@ -197,8 +197,13 @@ func (h *history) build(revision int64) (path string, a Answer) {
 	if err != nil {
 		h.Fatalf("revision %d from the backup of revision %d: %v", revision, base, err)
 	}
-	if again, err := Build(h.Context(), "", q); err != nil || again != a {
-		h.Errorf("revision %d: got %+v, and the second time %+v, %v", revision, a, again, err)
+	// The recorder asks for few hashes. A second build gets that of this very revision, and must write the same bytes.
+	then, w := h.states[revision], segment.NewWriter()
+	w.Add(segment.AppendNumbers(nil, segment.HashKind, segment.Hash{Revision: revision, Compacted: then.compacted, Sum: int64(then.hash)}))
+	must(h, os.WriteFile(q.Records, append(records, w.Finish()...), 0o600))
+	again, err := Build(h.Context(), "", q)
+	if err != nil || again.SHA256 != a.SHA256 || (again.Verified != revision && a.Keys > 0) {
+		h.Errorf("revision %d: got %+v, and with its hash %+v, %v", revision, a, again, err)
 	}
 	return q.To, a
 }
@@ -207,19 +212,14 @@ func (h *history) build(revision int64) (path string, a Answer) {
 func (h *history) expectCopies(revisions []int64) {
 	h.Helper()
 	h.awaitRecorded()
-	isAnyVerified := false
 	for _, revision := range revisions {
 		path, a := h.build(revision)
-		isAnyVerified = isAnyVerified || a.Verified > 0
 		restored := startServer(h, h.release, path)
 		if got, want := restored.readState(h), h.states[revision]; got != want {
 			h.Errorf("the copy has %+v, and the cluster had %+v", got, want)
 		}
 		h.expectKeys(restored, a)
 		restored.stop()
-	}
-	if !isAnyVerified {
-		h.Error("no copy was compared with a recorded hash")
 	}
 }
 
