@@ -78,9 +78,12 @@ func (p *tape) storeBackup(place string, revision int64, value string) string {
 	p.check(db.Update(func(tx *bbolt.Tx) error {
 		keys, err := tx.CreateBucket([]byte("key"))
 		p.check(err)
+		for r := int64(2); r <= revision; r++ {
+			name := append(binary.BigEndian.AppendUint64(nil, uint64(r)), "_\x00\x00\x00\x00\x00\x00\x00\x00"...)
+			p.check(keys.Put(name, encodeRow(r, value)))
+		}
 		_, err = tx.CreateBucket([]byte("meta"))
-		name := append(binary.BigEndian.AppendUint64(nil, uint64(revision)), "_\x00\x00\x00\x00\x00\x00\x00\x00"...)
-		return errors.Join(err, keys.Put(name, encodeRow(revision, value)))
+		return err
 	}))
 	p.check(db.Close())
 	content := readText(p, file)

@@ -38,7 +38,7 @@ var besides = map[string]string{
 	"check --etcd-password-file": "URL --etcd-user root", "check --identity": "ssh://root@127.0.0.1:1",
 	"init": "URL", "init --cert": "--key small", "init --key": "--cert small",
 	"init --etcd-password-file": "--etcd-user root",
-	"approve":                   "--yes", "run": "--yes", "schedule": "--dry-run --on a", "fleet run": "--yes",
+	"approve":                   "--yes", "run": "--yes", "schedule": "--dry-run --on a", "fleet run": "--yes", "keys": "ls",
 }
 
 // hugeCommands returns a command line for each argument and flag of cmd and its subcommands that takes
