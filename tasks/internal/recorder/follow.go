@@ -18,7 +18,7 @@ import (
 )
 
 // mostPartBytes is the compressed size at which a part is stored before its time.
-const mostPartBytes = 4 << 20
+const mostPartBytes = 2 << 20
 
 // stallPatience is how many probes in a row may find the watch behind without any progress.
 const stallPatience = 4

@@ -23,7 +23,7 @@ const (
 	// disk does not fill and cost the other destinations their segments too.
 	mostPending = 1 << 30
 	// mostMerged is the size up to which parts are merged. They pass through memory.
-	mostMerged   = 16 << 20
+	mostMerged   = 8 << 20
 	storeTimeout = 5 * time.Minute
 )
 
@@ -99,13 +99,9 @@ func (u *uploader) storePending(ctx context.Context) error {
 
 // storeTogether stores parts that follow each other as one segment.
 func (u *uploader) storeTogether(ctx context.Context, parts ...spooled) error {
-	content := make([]byte, 0, sumSizes(parts))
-	for _, p := range parts {
-		part, err := os.ReadFile(p.path)
-		if err != nil {
-			return err
-		}
-		content = append(content, part...)
+	content, err := readSpooled(parts)
+	if err != nil {
+		return err
 	}
 	name := parts[0].Extend(parts[len(parts)-1].Name)
 	if err := checkIntact(name, content); err != nil { // a merge would replace good parts by it
@@ -204,6 +200,22 @@ func sumSizes(parts []spooled) (bytes int64) {
 		bytes += p.size
 	}
 	return bytes
+}
+
+// readSpooled returns the parts one after another, and needs no more memory than that.
+func readSpooled(parts []spooled) ([]byte, error) {
+	content := bytes.NewBuffer(make([]byte, 0, sumSizes(parts)+bytes.MinRead))
+	for _, p := range parts {
+		f, err := os.Open(p.path)
+		if err != nil {
+			return nil, err
+		}
+		_, err = content.ReadFrom(f)
+		if err = errors.Join(err, f.Close()); err != nil {
+			return nil, err
+		}
+	}
+	return content.Bytes(), nil
 }
 
 func removeSpooled(parts []spooled) (err error) {

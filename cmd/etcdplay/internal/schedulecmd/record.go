@@ -118,7 +118,7 @@ func checkRecordable(ref string, pb *hcl.Playbook, p *engine.Program) error {
 }
 
 // The heap of a recorder is a few segments. The limit is soft, so a huge revision only makes the collector work more.
-const recorderGCPercent, recorderMemoryLimit = 100, 48 << 20
+const recorderGCPercent, recorderMemoryLimit = 100, 24 << 20
 
 func (r *recorder) run(ctx context.Context) error {
 	if r.ui.Site.Env["GOGC"] == "" {
