@@ -75,7 +75,7 @@ var layers = []layer{
 	{path: inCheck + "probe", ours: append([]string{inCheck + "facts", "tasks/etcdunit"}, tasksMay...)},
 	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
 	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...), others: []string{"github.com/hashicorp/go-version"}},
-	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
+	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
 	{path: "tasks/check", ours: append([]string{inCheck, "tasks/internal/recovery", "tasks/backup", "tasks/configure", "tasks/etcd"}, tasksMay...)},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/configure", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/flags"}, tasksMay...)},

@@ -59,7 +59,7 @@ func (p Paint) Ranges(places []backup.Contents, now time.Time) string {
 				problems = append(problems, len(rows))
 			}
 			revisions := fmt.Sprintf("%d-%d", r.FirstRevision, r.LastRevision)
-			rows = append(rows, []string{showSecond(r.From), showSecond(r.Until), revisions, place.Cluster, r.Place, state, r.ClusterID})
+			rows = append(rows, []string{showBeginning(r), showSecond(r.Until), revisions, place.Cluster, r.Place, state, r.ClusterID})
 			notes = append(notes, describeRange(r, backup.NewestRestorable(place.Ranges[:i], ""))...)
 		}
 	}
@@ -81,13 +81,21 @@ func describeRange(r backup.Range, before *backup.Range) (notes []string) {
 			r.Place, r.FirstRevision, r.LastRevision, r.Cause))
 	case before != nil && before.Until.Before(r.From):
 		notes = append(notes, fmt.Sprintf("%s: gap from %s to %s, after revision %d, because %s.",
-			r.Place, showSecond(before.Until), showSecond(r.From), before.LastRevision, r.Cause))
+			r.Place, showSecond(before.Until), showBeginning(r), before.LastRevision, r.Cause))
 	}
 	if len(r.ClockJumps) > 0 {
 		revisions := lists.Map(r.ClockJumps, func(n int64) string { return fmt.Sprint(n) })
 		notes = append(notes, fmt.Sprintf("%s: the recorder's clock jumped after revision %s, so some of these times are wrong.", r.Place, strings.Join(revisions, ", ")))
 	}
 	return notes
+}
+
+// showBeginning returns the first whole second of a range, since the one before it cannot be restored.
+func showBeginning(r backup.Range) string {
+	if first := r.From.Add(time.Second - 1).Truncate(time.Second); !first.After(r.Until) {
+		return showSecond(first)
+	}
+	return showSecond(r.From)
 }
 
 // showSecond returns a time as the variable at takes it.
