@@ -32,6 +32,9 @@ func TestLabContinuous(t *testing.T) {
 	first := invocation()
 	s.says(schedule(0), "The recorder on demo-etcd-2 stays", "make no changes")
 	s.expectRecorder("running")
+	if invocation() != first {
+		t.Error("the recorder was restarted, although nothing has changed")
+	}
 
 	t.Log("the recorder is killed twice, which is reported once")
 	for range 2 {
