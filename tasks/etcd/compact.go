@@ -155,10 +155,17 @@ func refreshSizes(ctx context.Context, a *access.Cluster, revision int64) {
 	if awaitCompactions(ctx, a, revision) != nil {
 		return
 	}
-	if c := a.Survey(ctx); len(c.Alarms) == 0 && checkRoom(ctx, a, c) == nil {
+	if c := a.Survey(ctx); len(c.Alarms) > 0 || checkRoom(ctx, a, c) != nil {
+		return
+	}
+	// Pages count as free only once a later transaction has begun, and the first write may share the compaction's last.
+	if proveWrites(ctx, a) == nil && engine.Sleep(ctx, commitPause) {
 		_ = proveWrites(ctx, a) // see above
 	}
 }
+
+// commitPause is longer than etcd collects writes for one transaction of its database.
+const commitPause = 200 * time.Millisecond
 
 // readAgreed sends a read to a member that has just given the list of a quorum.
 func readAgreed(ctx context.Context, a *access.Cluster, ask func(*access.Client) error) error {
