@@ -11,12 +11,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 // locateRecord returns the file in the run's directory that names the keys that the run has written. Each line is
 // created or replaced, the revision of the write, and the name in quotes with Go's escapes, as etcdctl txn reads it.
 func locateRecord(l engine.Look) string {
-	return filepath.Join(l.StateDir, "runs", l.RunID, "restored-keys.txt")
+	return filepath.Join(runs.Folder(l.StateDir, l.RunID), "restored-keys.txt")
 }
 
 func openRecord(l engine.Look) (*os.File, error) {

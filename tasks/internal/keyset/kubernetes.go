@@ -3,8 +3,6 @@ package keyset
 import (
 	"bytes"
 	"encoding/json"
-
-	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // How the API server of Kubernetes stores its objects.
@@ -58,20 +56,4 @@ func IsBeingDeleted(value []byte) bool {
 		Metadata   struct{ DeletionTimestamp string }
 	}
 	return json.Unmarshal(value, &object) == nil && object.APIVersion != "" && object.Metadata.DeletionTimestamp != ""
-}
-
-// FindField returns a field of bytes in a protobuf message; nil if it has none, or is not a message. It copies nothing.
-func FindField(message []byte, field protowire.Number) []byte {
-	for len(message) > 0 {
-		number, kind, n := protowire.ConsumeField(message)
-		if n < 0 {
-			return nil
-		}
-		if number == field && kind == protowire.BytesType {
-			content, _ := protowire.ConsumeBytes(message[protowire.SizeTag(number):n]) // ConsumeField has checked it
-			return content
-		}
-		message = message[n:]
-	}
-	return nil
 }

@@ -7,8 +7,6 @@ import (
 	"hash/maphash"
 	"math"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
@@ -48,7 +46,7 @@ func (s *survey) addRow(r row) error {
 	s.hasRaise = s.hasRaise || len(name) == 0
 	digest := [2]uint64{maphash.Bytes(s.seeds[0], name), maphash.Bytes(s.seeds[1], name)}
 	before, existed := s.keys[digest]
-	written := key{len(s.replaced), findNumber(r.value, createdField), findNumber(r.value, versionField), findNumber(r.value, leaseField)}
+	written := key{len(s.replaced), keyset.FindNumber(r.value, createdField), keyset.FindNumber(r.value, versionField), keyset.FindNumber(r.value, leaseField)}
 	if r.isRecorded && !follows(r, written, before, existed) {
 		return refuse(CodeOtherHistory, "the change of %s at revision %d does not follow from the earlier revisions, so the backup and the segments "+
 			"are not of one history, or a change is missing", keyset.Show(name), r.revision())
@@ -79,22 +77,6 @@ func follows(change row, written, before key, existed bool) bool {
 
 // The fields of an mvccpb.KeyValue that are read. To unmarshal it would copy the value.
 const nameField, createdField, versionField, leaseField = 1, 2, 4, 6
-
-// findNumber returns a number in a protobuf message; zero if it has none.
-func findNumber(message []byte, field protowire.Number) int64 {
-	for len(message) > 0 {
-		number, kind, n := protowire.ConsumeField(message)
-		if n < 0 {
-			return 0
-		}
-		if number == field && kind == protowire.VarintType {
-			value, _ := protowire.ConsumeVarint(message[protowire.SizeTag(number):n]) // ConsumeField has checked it
-			return int64(value)
-		}
-		message = message[n:]
-	}
-	return 0
-}
 
 func (s *survey) addRecord(r segment.Record) (err error) {
 	switch r.Kind {
