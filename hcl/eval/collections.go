@@ -66,6 +66,11 @@ func collectionFunctions() []Function {
 			Example: `length(["a", "b"])`, Yields: `2`, Impl: bounded(length(), nil),
 		},
 		{
+			Name: "lookup", Group: "collections", Signature: "lookup(map map or object, key string, default) value",
+			Doc:     "The element with this key, or the default if the key is missing or its value is null. Use it for an optional field of JSON.",
+			Example: `lookup(jsondecode("{\"ttl\": 30}"), "pause", false)`, Yields: `false`, Impl: bounded(lookup(), nil),
+		},
+		{
 			Name: "merge", Group: "collections", Signature: "merge(maps...) map or object",
 			Doc:     "One map with the elements of all maps. If a key occurs more than once, the last value is used.",
 			Example: `merge({ a = 1 }, { b = 2 })`, Yields: `{ a = 1, b = 2 }`, Impl: bounded(stdlib.MergeFunc, requireMaps),
