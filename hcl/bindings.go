@@ -89,6 +89,8 @@ type valueSource struct {
 	*bindings
 	file  *syntax.File
 	scope *engine.Scope
+
+	skipped map[round]bool // that the expression selects in loops without rounds
 }
 
 // evalContext returns the context to evaluate an expression with these references in.
@@ -105,16 +107,22 @@ func (v valueSource) NamedValue(root, name string) (cty.Value, hcl.Diagnostics) 
 	case "local":
 		return v.localValue(name)
 	case "task":
-		if v.scope != nil {
-			if val, ok := v.scope.Tasks[name]; ok {
-				return val, nil
-			}
-		}
-		if t := v.playbook.Task(name); t != nil {
-			return v.playbook.NullResults(t), nil
-		}
+		return v.withSkippedRounds(name), nil
 	}
 	return cty.DynamicVal, nil
+}
+
+// taskResults returns the current results of a task.
+func (v valueSource) taskResults(name string) cty.Value {
+	if v.scope != nil {
+		if val, ok := v.scope.Tasks[name]; ok {
+			return val
+		}
+	}
+	if t := v.playbook.Task(name); t != nil {
+		return v.playbook.NullResults(t)
+	}
+	return cty.DynamicVal
 }
 
 // localValue returns the current value of a local.
@@ -159,15 +167,13 @@ func (v valueSource) evaluateLocal(x *syntax.Expr) (cty.Value, hcl.Diagnostics) 
 	uses := v.playbook.usesOf(x)
 	from := []cty.Value{v.RootValue("run")}
 	for _, task := range uses.Tasks() {
-		results, _ := v.NamedValue("task", task) // only locals have findings
-		from = append(from, results)
+		from = append(from, v.taskResults(task))
 	}
 	if last, ok := v.latest.Load(x); ok && slices.EqualFunc(last.(evaluatedLocal).from, from, cty.Value.RawEquals) {
 		return last.(evaluatedLocal).value, nil
 	}
-	ctx, found := valueSource{bindings: v.bindings, file: x.File, scope: v.scope}.evalContext(uses.refs)
-	val, more := eval.Evaluate(x.Expression, ctx)
-	if found = append(found, more...); found.HasErrors() {
+	val, found := valueSource{bindings: v.bindings, file: x.File, scope: v.scope}.evaluate(x.Expression, uses.refs)
+	if found.HasErrors() {
 		return cty.DynamicVal, found
 	}
 	v.latest.Store(x, evaluatedLocal{from, val})
@@ -277,11 +283,7 @@ func (e *expr) Eval(s *engine.Scope) (cty.Value, engine.Diagnostics) {
 
 // evaluate returns the value of the expression, not yet converted to its form.
 func (e *expr) evaluate(s *engine.Scope) (cty.Value, engine.Diagnostics) {
-	ctx, found := valueSource{bindings: e.bindings.on(s), file: e.x.File, scope: s}.evalContext(e.refs)
-	if found.HasErrors() {
-		return cty.DynamicVal, check.EvaluationFindings(found, e.x.Place)
-	}
-	v, found := eval.Evaluate(e.x.Expression, ctx)
+	v, found := valueSource{bindings: e.bindings.on(s), file: e.x.File, scope: s}.evaluate(e.x.Expression, e.refs)
 	if found.HasErrors() {
 		ds := check.EvaluationFindings(found, e.x.Place)
 		e.explainNull(ds, s)

@@ -19,12 +19,30 @@ import (
 // findMissingResults returns a before task that has no results, if the after task t needs them and has no
 // condition of its own. It could never succeed.
 func findMissingResults(t *engine.Task, before []*engine.Task, s *engine.Scope) *engine.Task {
+	if t.When != nil {
+		return nil
+	}
+	hasFailed := false // an earlier task, so no later one was reached
 	for _, b := range before {
-		if t.When == nil && !b.Looping() && evaluate.TaskRefersTo(t, b.Name) && !s.Tasks[b.Name].GetAttr("status").RawEquals(cty.StringVal(string(OK))) {
+		results := s.Tasks[b.Name]
+		lacksResults := hasFailed && b.Looping()
+		if !b.Looping() {
+			lacksResults = !hasStatus(results, OK)
+		}
+		if lacksResults && evaluate.TaskRefersTo(t, b.Name) {
 			return b
 		}
+		rounds := []cty.Value{results}
+		if b.Looping() {
+			rounds = slices.Collect(maps.Values(results.AsValueMap()))
+		}
+		hasFailed = hasFailed || slices.ContainsFunc(rounds, func(round cty.Value) bool { return hasStatus(round, Failed) })
 	}
 	return nil
+}
+
+func hasStatus(results cty.Value, status Status) bool {
+	return results.GetAttr("status").RawEquals(cty.StringVal(string(status)))
 }
 
 // warnOfSkipped says that an after task is skipped, if the before task without results may have taken effect.
