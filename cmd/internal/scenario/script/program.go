@@ -74,7 +74,10 @@ func capture(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	found := pattern.FindStringSubmatch(ts.ReadFile("stdout"))
 	if found == nil {
-		ts.Fatalf("no match for %q in stdout", args[1])
+		found = pattern.FindStringSubmatch(ts.ReadFile("stderr"))
+	}
+	if found == nil {
+		ts.Fatalf("no match for %q in stdout or stderr", args[1])
 	}
 	ts.Setenv(args[0], found[len(found)-1])
 }
