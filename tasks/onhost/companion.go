@@ -80,16 +80,19 @@ func RunCompanion(file string, args ...string) error {
 	return fmt.Errorf("running the helper binary that comes with etcdplay: %w", err)
 }
 
-// unpackTo writes the companion to a file. Several processes may do so at once: each replaces the
-// file by the same one.
+// unpackTo writes the companion to a file. Several processes may do so at once. The first one's file stays, or
+// the process that runs it would seem to have an outdated binary.
 func unpackTo(file string) error {
 	f, err := os.CreateTemp(filepath.Dir(file), ".new-")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // after success it no longer exists
+	defer os.Remove(f.Name())
 	if err := errors.Join(unpack(f), f.Chmod(0o755), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), file)
+	if err := os.Link(f.Name(), file); err == nil || errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return os.Rename(f.Name(), file) // the file system has no hard links
 }
