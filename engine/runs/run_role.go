@@ -67,7 +67,7 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 		attrs[r.Name] = cty.NullVal(r.Type)
 	}
 	attrs["answered_by"] = cty.StringVal(a.By)
-	return x.finishTask(cty.ObjectVal(attrs), nil)
+	return x.finishTask(evaluate.WithConfirmation(cty.ObjectVal(attrs), x.plain), nil)
 }
 
 // askOperator asks the operator a question and records the answer under key.

@@ -18,5 +18,6 @@ type confirmArgs struct {
 }
 
 type confirmResults struct {
-	AnsweredBy string `play:"answered_by" doc:"Who answered."`
+	AnsweredBy   string `play:"answered_by" doc:"Who answered."`
+	Confirmation string `play:"confirmation" doc:"Shows a later task, such as etcd_keys_delete, what the operator has typed; empty without the argument typed."`
 }

@@ -18,6 +18,22 @@ func WithStatus(results cty.Value, status outcome.Status) cty.Value {
 	return cty.ObjectVal(attrs)
 }
 
+// WithConfirmation sets the result confirmation of a question with these arguments, if its type has that result.
+// A plan knows it too, because no later task runs unless the operator has typed the text.
+func WithConfirmation(results, args cty.Value) cty.Value {
+	const name = "confirmation"
+	typed, _ := args.GetAttr("typed").Unmark()
+	if !hasAttribute(results, name) || !typed.IsKnown() {
+		return results
+	}
+	attrs := Attributes(results)
+	attrs[name] = cty.StringVal("")
+	if !typed.IsNull() {
+		attrs[name] = cty.StringVal(engine.Confirmation(typed.AsString()))
+	}
+	return cty.ObjectVal(attrs)
+}
+
 // NullResults returns the results of a round that did not run: typed nulls, and its status.
 func NullResults(t *engine.Task, status outcome.Status) cty.Value {
 	attrs := map[string]cty.Value{}

@@ -245,7 +245,7 @@ func (w *planWalk) planByRole(ctx context.Context, t *engine.Task, e *Entry, s *
 		}
 		w.noteOwn(t, e)
 		w.plan.Entries = append(w.plan.Entries, *e)
-		return evaluate.WithStatus(evaluate.PlannedResults(t), outcome.OK), nil
+		return evaluate.WithStatus(evaluate.WithConfirmation(evaluate.PlannedResults(t), e.Args), outcome.OK), nil
 	case engine.Calls:
 		return w.planCall(ctx, t, e, s)
 	}

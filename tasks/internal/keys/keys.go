@@ -1,6 +1,6 @@
-// Package keys has the task types that bring deleted keys back while the cluster serves. One compares the keys
-// below a prefix with an earlier state, and the other writes what that comparison has found. Values pass
-// between them in a file of the state folder, and never through the engine, so no plan or journal has them.
+// Package keys has the task types for the keys below a prefix: to list them, to delete them, and to bring them back
+// while the cluster serves. For that, one type compares them with an earlier state, and another writes what it has found.
+// Values pass between them in a file of the state folder, and never through the engine, so no plan or journal has them.
 // Begin reading at compare.go, then source.go, candidates.go and restore.go. It must not know how sources are read.
 package keys
 
@@ -11,7 +11,9 @@ import (
 )
 
 // Types lists the task types of this package.
-func Types() []*engine.Type { return []*engine.Type{compareType(), restoreType()} }
+func Types() []*engine.Type {
+	return []*engine.Type{listType(), deleteType(), compareType(), restoreType()}
+}
 
 // locateFile returns the path of one of the run's files. The name begins with the job: a digest of the cluster's
 // name and the arguments. backup.RemoveFetched removes them.

@@ -89,7 +89,7 @@ func precheckRestore(ctx context.Context, l engine.Look, a restoreArgs, _ *world
 				largest = e
 			}
 		}
-		if l.Cluster.Auth.Username != "" || l.Cluster.TLS.HasCertificate() {
+		if hasIdentity(l.Cluster) {
 			_, err = sendTxn(ctx, session, buildTrial(batch...))
 		}
 		return err
@@ -108,6 +108,9 @@ func precheckRestore(ctx context.Context, l engine.Look, a restoreArgs, _ *world
 		Help: "Raise its limit: " + advice.Run("configure", fmt.Sprintf("set=max-request-bytes=%d", (measureRequest(largest)>>20+2)<<20)),
 	}}}
 }
+
+// hasIdentity reports whether etcd knows who sends the requests, and so may deny them.
+func hasIdentity(c engine.Cluster) bool { return c.Auth.Username != "" || c.TLS.HasCertificate() }
 
 // buildTrial returns a transaction that needs the rights of the real one, and never writes: no key has a negative revision.
 func buildTrial(batch ...entry) *pb.TxnRequest {
