@@ -49,6 +49,7 @@ type Spec[A, S, R any] struct {
 	Surveyed  bool
 	Thorough  bool     // Settle may take as long as the task, for example to read a large file
 	Adapts    bool     // what it does depends on the moment, not on the plan; see Type
+	SeesPlan  bool     // a plan observes this read also behind its changes; see Type
 	Writes    []string // the arguments that together name the one file that it writes, if it does
 	Sets      []string // the arguments that together name what it brings into a state; with Gone
 	Declares  []string // the arguments that together name what it declares in the cluster's data; see Type

@@ -143,6 +143,8 @@ type Type struct {
 	// member leads or how large a database is. A run is then held to the arguments in the
 	// plan, but not to whether there was something to do, nor to its predicted results.
 	Adapts bool
+	// SeesPlan says that a plan observes a read also behind its changes, on the host as they leave it.
+	SeesPlan bool
 	// Writes is the arguments that together name the one file, on the task's host,
 	// that a type writes whole; none if it writes another way, or nothing.
 	Writes []string
@@ -150,7 +152,8 @@ type Type struct {
 	// brings into a state: of two tasks that set the same, the later one counts.
 	Sets []string
 	// Declares is the arguments that together name what, in the cluster's data, a type brings into a
-	// state, such as a key. A plan observes such a task also behind changes that leave that alone.
+	// state or reads, such as a key. A plan observes such a task also behind changes that leave that alone.
+	// An argument with the name prefix stands for all keys that begin with it.
 	Declares []string
 	// Aside is the results that are paths on the task's host to which it has moved old data; of an Independent
 	// type, snapshots with the size in the result size. The command purge removes those whose name has the run's ID.

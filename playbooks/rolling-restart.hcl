@@ -4,14 +4,22 @@ playbook "rolling-restart" {
   description = "Restart the members of a healthy cluster one at a time, the leader last."
 }
 
-headline { text = "restart ${length(local.hosts)} of ${task.before.count} members, one at a time" }
+headline { text = "restart ${length(local.due)} of ${task.before.count} members, one at a time" }
+
+variable "only_outdated" {
+  default     = false
+  description = "Restart only the members whose unit files, settings or binary have changed since their etcd started."
+}
 
 include "restart/options" {}
 
 locals {
+  # The hosts to restart, in order.
+  due = [for h in local.order : h if !var.only_outdated || task.outdated[h.name].outdated]
+
   # How many voters may be stopped, and which are going to be.
   spare    = etcd::tolerance(length(local.voters))
-  stopping = [for name, m in local.members : name if !m.learner]
+  stopping = [for h in local.due : h.name if !local.members[h.name].learner]
 
   # What would keep a member from starting again.
   managed = [for name, s in task.settings : "${s.manager} on ${name}" if s.manager != ""]
@@ -36,6 +44,8 @@ phase "survey" {
     error_message = "Nothing was restarted, because not every member is healthy: ${join("; ", task.before_health.problems)}.${local.one_down_advice}"
   }
 
+  task "etcd_outdated" "outdated" { when = var.only_outdated }
+
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || local.spare > 0 || length(local.stopping) == 0
     error_message = "${local.too_few_voters}, so it is unavailable while a member restarts. To accept that, use --var allow_downtime=true."
@@ -59,7 +69,7 @@ phase "restart" {
   description = "Restart one member at a time; each must be healthy again before the next."
 
   task "playbook" "restart" {
-    for_each = local.order
+    for_each = local.due
     source   = "restart-member.hcl"
     with     = { member = each.value, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }

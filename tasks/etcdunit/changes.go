@@ -31,16 +31,20 @@ func (s Start) Changes(ctx context.Context, r conn.Reader, pid int) (c Changes, 
 	if p == nil {
 		return c, err
 	}
+	return s.compareWith(ctx, r, *p), nil
+}
+
+func (s Start) compareWith(ctx context.Context, r conn.Reader, p proc.Process) (c Changes) {
 	c.Program = p.Program.Deleted && !p.Contained && !strings.HasPrefix(p.Program.Path, "/memfd:")
-	if running, known := s.listRunning(*p); known {
+	if running, known := s.listRunning(p); known {
 		c.Settings = s.differFrom(running)
-		if s.mountsOtherData(ctx, r, *p) {
+		if s.mountsOtherData(ctx, r, p) {
 			c.Settings = lists.Union(c.Settings, []string{"data-dir"})
 		}
 	} else if !p.Began.IsZero() {
 		c.Files = s.writtenAfter(ctx, r, p.Began)
 	}
-	return c, nil
+	return c
 }
 
 // mountsOtherData reports whether the next container would get another directory of the host than the one that runs.
@@ -72,13 +76,17 @@ func (s Start) Flags() []string { return slices.Sorted(maps.Keys(s.settings)) }
 // writtenAfter returns the files with settings that were written after a process began. One that
 // is written within a second is taken for the work of the unit's own scripts.
 func (s Start) writtenAfter(ctx context.Context, r conn.Reader, began time.Time) (files []string) {
-	paths := lists.Map(s.sources, func(text source) string { return text.path })
-	for _, g := range pathstate.StatAll(ctx, r, lists.Without(paths, "")...) {
+	for _, g := range pathstate.StatAll(ctx, r, s.listSourcePaths()...) {
 		if g.Err == nil && g.Info.MTime.After(began.Add(time.Second)) {
 			files = append(files, g.Path)
 		}
 	}
 	return lists.Union(files)
+}
+
+// listSourcePaths returns the files that may have settings.
+func (s Start) listSourcePaths() []string {
+	return lists.Without(lists.Map(s.sources, func(text source) string { return text.path }), "")
 }
 
 // archVariable lets etcd run on a processor that its release does not support. Without it, 3.4 on

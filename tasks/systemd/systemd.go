@@ -1,5 +1,5 @@
 // Package systemd has the task types that work on a host's units: systemd_dropin,
-// systemd_unit, systemd_timer, systemd_journal, etcd_service and reboot. It knows the states of a unit, when a
+// systemd_unit, systemd_timer, systemd_journal, etcd_service, etcd_outdated and reboot. It knows the states of a unit, when a
 // drop-in takes effect, and how a drop-in configures an etcd member. It must not know how
 // systemd is reached. Begin reading at Unit, in unit.go.
 package systemd
@@ -17,7 +17,7 @@ import (
 
 // Types lists the task types of this package.
 func Types() []*engine.Type {
-	return []*engine.Type{Dropin(), Journal(), Reboot(), Service(), Timer(), Unit()}
+	return []*engine.Type{Dropin(), Journal(), outdatedType(), Reboot(), Service(), Timer(), Unit()}
 }
 
 // readUnit reads the properties of a unit. The error for a missing unit says what to do.

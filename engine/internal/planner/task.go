@@ -106,7 +106,8 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 // observe reads the present state: from the live host as long as no change is planned, and
 // after that through planReader. A state that is not Known is known only during the run.
 func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, hostKnown bool) (engine.State, error) {
-	imagined := w.changed && (e.Host == "" || e.Effect == engine.Read)
+	asksModel := e.Effect == engine.Read && !t.Type.SeesPlan
+	imagined := w.changed && (e.Host == "" || asksModel)
 	if !args.IsWhollyKnown() || !hostKnown || evaluate.IsHook(e.Address) {
 		return engine.State{}, nil
 	}

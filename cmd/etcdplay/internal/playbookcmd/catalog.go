@@ -34,7 +34,8 @@ etcdplay run defrag --var keep_revisions=10000`},
 		{name: "configure", summary: "change settings of etcd on all members", Example: `etcdplay run configure --var set=quota-backend-bytes=8GiB,pre-vote=true
 etcdplay plan configure --detailed-exitcode`},
 		{name: "rolling-restart", summary: "restart the members, one at a time", Example: `etcdplay run rolling-restart
-etcdplay run rolling-restart --var members=etcd-1,etcd-2`},
+etcdplay run rolling-restart --var members=etcd-1,etcd-2
+etcdplay run rolling-restart --var only_outdated=true`},
 		{name: "rolling-reboot", summary: "patch and reboot the hosts, one at a time", Example: `etcdplay run rolling-reboot
 etcdplay run rolling-reboot --var 'command=apt-get -y upgrade'`},
 		{name: "upgrade", summary: "upgrade to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
