@@ -37,7 +37,9 @@ func TestSiteExample(t *testing.T) {
 		const nobody = 65534
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	}
-	scenarios, _ := filepath.Glob(filepath.Join(cmd.Dir, "tests", "*.txtar")) // the pattern is valid
+	scenarios, _ := filepath.Glob(filepath.Join(cmd.Dir, "tests", "*.txtar")) // the patterns are valid
+	ofPatroni, _ := filepath.Glob(filepath.Join(cmd.Dir, "patroni", "tests", "*.txtar"))
+	scenarios = append(scenarios, ofPatroni...)
 	out, err := cmd.CombinedOutput()
 	if want := fmt.Sprintf("\n%d passed, 0 failed.\n", len(scenarios)); err != nil || !strings.HasSuffix(string(out), want) {
 		t.Errorf("got %v:\n%s\nwant%s", err, out, want)
