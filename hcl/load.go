@@ -41,6 +41,8 @@ type Options struct {
 	// Shipped holds the playbooks that come with the program, which site playbooks can
 	// extend by name; nil without any.
 	Shipped fs.FS
+	// Cache saves parsing the files that have not changed since an earlier load; it may be nil.
+	Cache *syntax.Cache
 }
 
 // Playbook is a loaded playbook, with the playbooks that it calls.
@@ -51,6 +53,7 @@ type Playbook struct {
 	loader  *loader
 	digest  string   // of this playbook, of those it extends and of those it calls
 	valid   bool     // Load found no errors
+	whole   bool     // all its files were read and merged, so that it can be resolved despite errors
 	uses    sync.Map // *syntax.Expr to *uses, of those that were asked for
 }
 
@@ -59,7 +62,8 @@ type loader struct {
 	types          *check.Types
 	tool           string
 	read           func(path string) ([]byte, error)
-	shipped        fs.FS // may be nil
+	shipped        fs.FS         // may be nil
+	cache          *syntax.Cache // may be nil
 	sources        map[string][]byte
 	templates      *eval.Templates
 	borrowed       map[string]bool // the paths of templates that do not exist, for which shipped ones are taken
@@ -93,6 +97,7 @@ func newLoader(o Options) *loader {
 		tool:     o.ToolVersion,
 		read:     o.ReadFile,
 		shipped:  o.Shipped,
+		cache:    o.Cache,
 		sources:  map[string][]byte{},
 		borrowed: map[string]bool{},
 		folders:  map[string]*check.Folder{},
@@ -130,7 +135,10 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 		folders: map[*syntax.File]*check.Folder{},
 		loader:  s,
 	}
+	p.whole = decoded.Site == nil || !found.HasErrors()
+	var layers []*syntax.File
 	for layer := decoded; layer != nil; layer = layer.Base {
+		layers = append(layers, layer.File)
 		for _, f := range layer.File.WithFragments() {
 			p.folders[f] = s.openFolder(f)
 		}
@@ -154,14 +162,14 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 	checked, more := check.Check(in)
 	p.Playbook = checked
 	p.digest = p.computeDigest()
-	return p, diag.Sort(append(found, more...))
+	return p, diag.Sort(s.moveToCopies(append(found, more...), layers...))
 }
 
 // decodeFile parses and decodes one file, with its fragments.
 func (s *loader) decodeFile(path string, src []byte) (*syntax.Playbook, engine.Diagnostics) {
 	file, found := s.parseFile(path, src)
 	if !found.HasErrors() {
-		found = s.readFragments(file)
+		found = s.moveToCopies(s.readFragments(file), file)
 	}
 	if found.HasErrors() {
 		return nil, found
@@ -171,7 +179,7 @@ func (s *loader) decodeFile(path string, src []byte) (*syntax.Playbook, engine.D
 
 // parseFile parses a file, and keeps its text for findings.
 func (s *loader) parseFile(path string, src []byte) (*syntax.File, engine.Diagnostics) {
-	file, found := syntax.Parse(path, src)
+	file, found := s.cache.Parse(path, src)
 	if s.sources[path] = src; file != nil {
 		s.sources[path] = file.Source
 	}

@@ -18,11 +18,11 @@ import (
 
 // Resolve returns the text of an equivalent playbook without extends and include. For a site playbook
 // that is its base, with the changes applied and a comment at each; a playbook of one file, or
-// one with errors, is returned as it is. Paths in the text are relative to dir, the lowest
+// one whose files cannot be read or merged, is returned as it is. Paths in the text are relative to dir, the lowest
 // folder that contains all its files.
 func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics) {
 	dir = filepath.Dir(p.File.Name)
-	if !p.valid || p.Site == nil && len(p.File.WithFragments()) == 1 {
+	if !p.whole || (p.Site == nil && len(p.File.WithFragments()) == 1) {
 		return p.File.Source, dir, nil
 	}
 	dir, err := p.commonFolder()
@@ -46,7 +46,7 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 	}
 	for _, t := range p.Tasks {
 		x := t.Arg("source")
-		if x == nil || t.Type.Role != engine.Calls {
+		if x == nil || p.callees[t.Task] == nil {
 			continue
 		}
 		if to, err := relativeFolder(dir, x.File); err == nil && to != "." {

@@ -52,6 +52,9 @@ func (f *File) Main() *File {
 	return f
 }
 
+// IncludedBy returns the file that includes f, and the block there; nil if f is no fragment.
+func (f *File) IncludedBy() (*File, *hclsyntax.Block) { return f.parent, f.include }
+
 // WithFragments returns the file and all that it includes, in their written order.
 func (f *File) WithFragments() []*File {
 	all := []*File{f}

@@ -29,6 +29,7 @@ type File struct {
 
 	splitSequences []hcl.Range // the "${" and "%{" of sequences that span several lines
 	renames        []Edit      // what renameIn changed in Body, for Resolve
+	sharesBody     bool        // with other files from a Cache
 
 	fragments []*File          // that it includes
 	parent    *File            // of a fragment, the file that includes it

@@ -130,6 +130,7 @@ func (p *Playbook) declarations() (list []declaration) {
 // renamed changes the names in all files of p, and returns the playbook that they make then.
 func (p *Playbook) renamed(names map[symbol]string) *Playbook {
 	for _, f := range p.File.WithFragments() {
+		f.ownBody()
 		f.renameIn(f.Body, names)
 	}
 	out, _ := Decode(p.File, "") // the findings were reported for p

@@ -1,6 +1,7 @@
 package playbookcmd
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"strings"
@@ -23,7 +24,8 @@ func showCommand(ui *console.Console) *cobra.Command {
 playbooks that it extends are printed as one playbook, with a comment at each
 change of the site playbook: a preset, an override, an added or dropped task.
 
-Fragments are then written out too.
+Fragments are then written out too, also for a playbook with errors. The errors
+follow on stderr.
 
 It also prints a template or a fragment that comes with the program, such as
 templates/etcd-member.conf.tmpl or join/rescue.`,
@@ -36,6 +38,9 @@ templates/etcd-member.conf.tmpl or join/rescue.`,
 			}
 			pb, path, err := ui.Site.LoadPlaybook(args[0])
 			if err != nil {
+				if resolved {
+					printResolvedWithErrors(ui, args[0])
+				}
 				return err
 			}
 			text := pb.File.Source
@@ -55,6 +60,22 @@ templates/etcd-member.conf.tmpl or join/rescue.`,
 	}
 	cmd.Flags().BoolVar(&resolved, "resolved", false, "merge a site playbook with the playbooks that it extends, and write out fragments")
 	return cmd
+}
+
+// printResolvedWithErrors prints an invalid playbook with its fragments, if they can be read. The errors of
+// a copy advise that, because they may have to be fixed in the text of a shipped fragment.
+func printResolvedWithErrors(ui *console.Console, ref string) {
+	path, read, err := ui.Site.FindPlaybook(ref)
+	if err != nil {
+		return // the caller reports it
+	}
+	pb, _ := hcl.Load(path, hcl.Options{Types: ui.Site.Types(), ToolVersion: site.Version(), ReadFile: read, Shipped: playbooks.FS}) // and these too
+	text, dir, ds := pb.Resolve()
+	if ds.HasErrors() || bytes.Equal(text, pb.File.Source) {
+		return
+	}
+	data := map[string]any{"playbook": path, "relative_to": dir, "text": string(text)}
+	ui.PrintFile(string(text), render.Record{Message: path + " has errors.", Type: "playbook", Data: data})
 }
 
 // readPart returns the template or the fragment that ref names; kind is "" if it names neither.
