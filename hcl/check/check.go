@@ -109,6 +109,14 @@ func (p *Playbook) Local(name string) *syntax.Expr {
 	return nil
 }
 
+// LocalType returns the type of a local, as far as it is known without values.
+func (p *Playbook) LocalType(name string) cty.Type {
+	if l := p.locals[name]; l != nil && l.value != cty.NilVal {
+		return l.value.Type()
+	}
+	return cty.DynamicPseudoType
+}
+
 // Check checks a playbook. The result is never nil: even with errors it has what the
 // playbook declares.
 func Check(in Input) (*Playbook, engine.Diagnostics) {

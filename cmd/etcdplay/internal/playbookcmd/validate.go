@@ -22,7 +22,7 @@ import (
 func Commands(ui *console.Console) []*cobra.Command {
 	return []*cobra.Command{
 		sudoersCommand(ui), validateCommand(ui), fmtCommand(ui), showCommand(ui), varsCommand(ui), graphCommand(ui), clctCommand(ui),
-		explainCommand(ui), schemaCommand(ui),
+		explainCommand(ui), schemaCommand(ui), lspCommand(ui),
 	}
 }
 
