@@ -15,11 +15,12 @@ include "restart/options" {}
 
 locals {
   # The hosts to restart, in order.
-  due = [for h in local.order : h if !var.only_outdated || task.outdated[h.name].outdated]
+  due        = [for h in local.order : h if !var.only_outdated || task.outdated[h.name].outdated]
+  due_voters = [for h in local.due : h.name if contains(local.stopping, h.name)]
 
-  # How many voters may be stopped, and which are going to be.
+  # How many voters may be stopped, and which are among the hosts.
   spare    = etcd::tolerance(length(local.voters))
-  stopping = [for h in local.due : h.name if !local.members[h.name].learner]
+  stopping = [for name, m in local.members : name if !m.learner]
 
   # What would keep a member from starting again.
   managed = [for name, s in task.settings : "${s.manager} on ${name}" if s.manager != ""]
@@ -47,7 +48,7 @@ phase "survey" {
   task "etcd_outdated" "outdated" { when = var.only_outdated }
 
   task "assert" "keeps_quorum" {
-    condition     = var.allow_downtime || local.spare > 0 || length(local.stopping) == 0
+    condition     = var.allow_downtime || local.spare > 0 || length(local.due_voters) == 0
     error_message = "${local.too_few_voters}, so it is unavailable while a member restarts. To accept that, use --var allow_downtime=true."
   }
 

@@ -7,7 +7,6 @@ import (
 
 // TestLabOutdated holds only_outdated to genuine systemd: a drop-in takes effect by one restart of its member.
 func TestLabOutdated(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, "3.6", 3)
 	l.bootstrap(3, "")
 	run := []string{"run", "rolling-restart", "-i", l.inventory("root", 3, nil), "--var", "only_outdated=true", "--yes"}
