@@ -87,6 +87,7 @@ func FuzzText(f *testing.F) {
 	f.Add(inTask(`when = task.files["a"].exists`), uint(330))
 	f.Add(extension+"override \"start\" { timeout = \"${", uint(200))
 	f.Add(hosts+cluster+"/* a", uint(120))
+	f.Add(head+"\u00a0", uint(0))
 	f.Fuzz(func(t *testing.T, content string, at uint) {
 		tryText(t, newServer(Options{Types: taskTypes()}), "/none/p.hcl", content, int(at%4096))
 	})

@@ -91,7 +91,7 @@ func newRepairer(src []byte, known verdicts, trustsIndent bool) *repairer {
 func (r *repairer) readLines() {
 	for len(r.lines) > 0 {
 		line := r.lines[0]
-		content := bytes.TrimSpace(line)
+		content := line[indentOf(line):]
 		switch {
 		case emptyLine.Match(line):
 			r.take(1)
