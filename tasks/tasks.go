@@ -29,6 +29,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/datamove"
 	"github.com/etcdplay/etcdplay/tasks/internal/keys"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/network"
@@ -52,6 +53,7 @@ func Types() []*engine.Type {
 		certs.Types(),
 		flags.Types(),
 		configure.Types(),
+		datamove.Types(),
 		program.Types(),
 		upgrade.Types(),
 		control.Types(),

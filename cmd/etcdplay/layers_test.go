@@ -101,6 +101,7 @@ var layers = []layer{
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/lineage", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
 	{path: "tasks/internal/datatrial", ours: []string{"engine", "engine/conn", "engine/size", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}},
+	{path: "tasks/internal/datamove", ours: append([]string{"tasks/configure", "tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync"}, taskLibraries...)},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},

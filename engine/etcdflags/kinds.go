@@ -89,7 +89,9 @@ func Membership(flag string) string {
 			"), correct the inventory, and add it again (" + advice.Run("scale", "new=HOST") + ")." + tls
 	case "advertise-client-urls", "listen-client-urls":
 		return "Clients and etcdplay could no longer reach the member. " + inventory + tls
-	case "data-dir", "wal-dir":
+	case "data-dir":
+		return "The member would start without its data. To move the data and change the setting, use " + advice.Run("move-data", "to=DIR") + "."
+	case "wal-dir":
 		return "The member would start without its data. Stop it, move the data and change the setting by hand, one member at a time."
 	case "force-new-cluster":
 		return "The next start would remove all other members. After the loss of a quorum, use " + advice.Run("recover-quorum-v3") + "."

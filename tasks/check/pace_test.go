@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
@@ -213,6 +214,28 @@ func TestWhySlow(t *testing.T) {
 		}
 		if c.cause != "" && !strings.Contains(r.Findings[0].Cause, c.cause) {
 			t.Errorf("%s: the cause %q lacks %q", name, r.Findings[0].Cause, c.cause)
+		}
+	}
+}
+
+// TestSlowDiskAdvisesMove holds that move-data is advised only where it can help.
+func TestSlowDiskAdvisesMove(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(h *facts.Host)
+		advises bool
+	}{
+		"a unit":         {func(*facts.Host) {}, true},
+		"a static pod":   {change: func(h *facts.Host) { h.Unit = engine.StaticPod }},
+		"a container":    {change: func(h *facts.Host) { h.Start.InContainer = true }},
+		"a separate WAL": {change: func(h *facts.Host) { h.WALDir = "/wal" }},
+	} {
+		f := watched()
+		f.Pace.IsWanted = true
+		f.slowDisk("3", 200*ms)
+		c.change(f.Facts.Host("c"))
+		cure := judge(f.Facts).Findings[0].Cure
+		if got := strings.Contains(cure, "run move-data --var members=c --var to=DIR"); got != c.advises {
+			t.Errorf("%s: got %q, want the advice: %v", name, cure, c.advises)
 		}
 	}
 }

@@ -51,6 +51,8 @@ type args struct {
 	Moves          bool              `play:"moves" doc:"The member keeps its data and only gets other URLs. etcd then ignores the initial cluster, so that is not compared with the member list, and the token is not touched." default:"false"`
 	ClientScheme   *string           `play:"client_scheme" enum:"both https" doc:"Without a member: both lets etcd also listen with https wherever it listens for clients with http. https replaces http there, and in the client URLs that it advertises." default:"unchanged"`
 	PeerScheme     *string           `play:"peer_scheme" enum:"https" doc:"Without a member: https replaces http in the peer URLs. The member list must have the new ones already." default:"unchanged"`
+	DataDir        *string           `play:"data_dir,abspath,nosecret" doc:"Without a member: the directory to which etcd_data_move has moved the member's data. A directory without data is refused." default:"unchanged"`
+	DataDropin     *string           `play:"data_dropin" doc:"With data_dir: the text of the drop-in 30-etcdplay-data.conf, from etcd_data_prepare." default:"unchanged"`
 	Unit           *string           `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }
 
@@ -75,6 +77,9 @@ func (s state) results() results {
 func check(a args) error {
 	if a.Member != nil && (a.ClientScheme != nil || a.PeerScheme != nil) {
 		return &engine.ArgError{Arg: "member", Text: "member already has the URLs with their schemes. Remove member, or remove client_scheme and peer_scheme."}
+	}
+	if err := a.checkDataDir(); err != nil {
+		return err
 	}
 	if err := a.checkVersion(); err != nil || a.Member != nil {
 		return err

@@ -166,7 +166,7 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 		}
 	}
 	if slices.Contains(changed, "data-dir") || slices.Contains(changed, "name") {
-		if dir, _ := start.DataDir(); dir.Value != "" && (!start.GuessesDataDir() || exact) && isMissing(path.Join(dir.Value, "member")) {
+		if dir, _ := start.DataDir(); dir.Value != "" && (!start.GuessesDataDir() || exact) && lacksData(ctx, r, dir.Value) {
 			problems = append(problems, fmt.Sprintf("its data directory would be %s, which contains no member data", dir.Value))
 		}
 	}

@@ -174,7 +174,13 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 		return s.refuse(l, err), ctx.Err()
 	}
 	s.steps = append(translated.steps, a.describe(s.Settings)...)
-	s.Settings = lists.Union(s.Settings, translated.settings)
+	moved, err := a.setDataDir(ctx, l, c)
+	if errors.Is(err, engine.ErrImagined) {
+		return s, err
+	} else if err != nil {
+		return s.refuse(l, err), ctx.Err()
+	}
+	s.Settings = lists.Union(s.Settings, slices.Concat(translated.settings, moved))
 	if why, _ := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -28,6 +29,9 @@ func FindUse(ctx context.Context, r conn.Reader, c engine.Cluster, p string) (wh
 	for _, dir := range dirs {
 		for _, part := range []string{dir, dir + "/member", dir + "/member/snap", dir + "/member/wal"} {
 			leadsTo, err := conn.Resolve(ctx, r, part)
+			if errors.Is(err, syscall.ENOTDIR) { // move-data leaves a file named member
+				continue
+			}
 			if err != nil {
 				return "", err
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
@@ -40,6 +41,16 @@ func dataOf(ctx context.Context, l engine.Look, perhapsNew bool) (world.Data, er
 		}
 	}
 	return readData(ctx, l.Host, l.Cluster.DataDir, path.Join(l.Cluster.DataDir, "member/wal"))
+}
+
+// followData returns the data that a start would find if the cluster's data directory has none, and the settings name
+// another directory. A run that moves the data still has the old directory in its cluster.
+func followData(ctx context.Context, l engine.Look, start etcdunit.Start, found world.Data) (world.Data, error) {
+	if !found.Known || found.Present || start.GuessesDataDir() || start.DataDirConflict(l.Cluster) == "" {
+		return found, nil
+	}
+	dir, _ := start.DataDir()
+	return readData(ctx, l.Host, dir.Value, path.Join(dir.Value, "member/wal"))
 }
 
 // readData is DataOf for the data directory dir, whose log is in the directory log.

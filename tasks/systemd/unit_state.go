@@ -168,6 +168,11 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	} else if dataErr != nil {
 		return s, dataErr
 	}
+	if a.starts() {
+		if data, err = followData(ctx, l, s.start, data); err != nil {
+			return s, err
+		}
+	}
 	s.Data = data
 	switch starts := len(s.start.Argv) > 0; {
 	case starts && ((a.State == "started" && data.Present) || a.checksUnmasked()): // without data it is a new member

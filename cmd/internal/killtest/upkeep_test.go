@@ -68,6 +68,7 @@ func TestKillUpkeep(t *testing.T) {
 				return configured
 			}
 		},
+		"move-data": moveData,
 		"defrag": func(s *scenario) {
 			s.args = append(s.args, "--var", "min_free=1MiB")
 			s.prepare, s.more = litter, unused

@@ -63,6 +63,8 @@ var securedClusters = map[string]secured{
 			{"prune-backups", nil, "does not say where to keep backups"},
 			{"rolling-restart", nil, ""},
 			{"rolling-reboot", nil, ""},
+			{"move-data", []string{"--var", "to=/var/lib/etcd-moved"}, ""},
+			{"move-data-member", []string{"--var", "member=demo-etcd-2", "--var", "to=/var/lib/etcd-moved"}, ""},
 			{"enable-tls", nil, ""},
 			{"enable-tls-member", []string{"--var", "member=demo-etcd-2"}, ""},
 			{"reboot-member", []string{"--var", "member=demo-etcd-2"}, ""},

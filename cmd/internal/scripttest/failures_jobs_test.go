@@ -44,6 +44,7 @@ var jobs = []job{
 	{run: "configure", good: "--var set=snapshot-count=20000", bad: "--var set=log-outputs=/none/etcd.log"},
 	{run: "rolling-restart"},
 	{run: "rolling-reboot"},
+	{run: "move-data --var to=/var/lib/etcd-moved"},
 	{run: "defrag --var min_free=0"},
 	{run: "upgrade --var to=$V3_7", good: program, bad: broken, spoil: "exec sh broken.sh $V3_7"},
 	{run: "downgrade --var to=$V3_5", good: program, bad: broken, spoil: "exec sh broken.sh $V3_5"},

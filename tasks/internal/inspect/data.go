@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -163,7 +164,7 @@ func (f *openFile) isAt(g conn.Glance) bool {
 func (h *Host) compareFile(ctx context.Context, f *openFile) {
 	isOther := func(g conn.Glance) bool {
 		if g.Err != nil {
-			return errors.Is(g.Err, fs.ErrNotExist)
+			return errors.Is(g.Err, fs.ErrNotExist) || errors.Is(g.Err, syscall.ENOTDIR) // move-data leaves a file named member
 		}
 		return g.Info.Inode != 0 && !f.isAt(g) && !g.Info.IsLink()
 	}

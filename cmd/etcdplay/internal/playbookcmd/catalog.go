@@ -38,6 +38,8 @@ etcdplay run rolling-restart --var members=etcd-1,etcd-2
 etcdplay run rolling-restart --var only_outdated=true`},
 		{name: "rolling-reboot", summary: "patch and reboot the hosts, one at a time", Example: `etcdplay run rolling-reboot
 etcdplay run rolling-reboot --var 'command=apt-get -y upgrade'`},
+		{name: "move-data", summary: "move the members' data to another directory or disk", Example: `etcdplay run move-data --var to=/mnt/ssd/etcd
+etcdplay run move-data --var to=/mnt/ssd/etcd --var members=etcd-2`},
 		{name: "upgrade", summary: "upgrade to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
 etcdplay run upgrade --var to=3.7.3 --var 'source=/srv/etcd/{version}/etcd'`},
 		{name: "downgrade", summary: "go back by one minor version", Example: `etcdplay run downgrade --var to=3.6.16`},

@@ -36,6 +36,8 @@ func (s *Service) applyUnit(name, value string, sp Specifiers) (err error) {
 		return err
 	case "Documentation":
 		return nil // it has no effect on what runs
+	case "RequiresMountsFor":
+		return nil // a host of a sandbox has no mounts to wait for
 	case "After", "Before", "Wants", "Requires", "BindsTo", "PartOf":
 		return targetsOnly(value, sp)
 	case "Conflicts":

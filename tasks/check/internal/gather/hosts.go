@@ -167,8 +167,8 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 	reading.Go(func() { withData.ReadData(ctx) })
 	if h.OtherDataDir != "" {
 		reading.Go(func() {
-			_, err := r.Stat(ctx, path.Join(c.DataDir, "member"))
-			h.LeftData = err == nil
+			member, err := r.Stat(ctx, path.Join(c.DataDir, "member"))
+			h.LeftData = err == nil && !member.Mode.IsRegular() // move-data leaves a file
 		})
 	}
 	if len(seen.BootSettings().Argv) > 0 {

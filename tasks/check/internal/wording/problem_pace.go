@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
@@ -74,13 +76,21 @@ func (w Writer) describeSlowDisk(about string, p diagnose.DiskSlow) *Text {
 	if p.Neighbour != nil {
 		return say(cause+fmt.Sprintf(" On its host, %s writes %s, and etcd %s.", describeProgram(p.Neighbour.Program),
 			bytesPerSecond(a.PerSecond(p.Neighbour.Amount)), bytesPerSecond(a.PerSecond(a.Disk.ByEtcd))),
-			"Stop or throttle that process, or give etcd a disk of its own."+forNow)
+			"Stop or throttle that process, or give etcd a disk of its own."+w.adviseMove(p.Member.Host)+forNow)
 	}
 	if !a.IsKnown() {
-		return say(cause, "Check what else uses the disk, and whether it is throttled, shared or failing."+forNow+w.adviseHosts())
+		return say(cause, "Check what else uses the disk, and whether it is throttled, shared or failing."+w.adviseMove(p.Member.Host)+forNow+w.adviseHosts())
 	}
 	return say(cause+" No other process of the host writes much to it.",
-		"Check whether the disk is throttled (an IOPS limit, or used-up burst credits), shared with other machines, or failing. If it stays slow, give etcd a local SSD."+forNow)
+		"Check whether the disk is throttled (an IOPS limit, or used-up burst credits), shared with other machines, or failing. If it stays slow, give etcd a local SSD."+w.adviseMove(p.Member.Host)+forNow)
+}
+
+// adviseMove returns a sentence after a space; "" for a host on which move-data would be refused, or would leave the WAL behind.
+func (w Writer) adviseMove(host string) string {
+	h := w.Host(host)
+	isPlainUnit := h.WasRead() && h.Supervisor().IsUnit && !h.Start.InContainer
+	hasOwnWALDir := h.WALDir != "" && h.WALDir != path.Join(h.DataDir, "member/wal")
+	return when(isPlainUnit && !hasOwnWALDir, " To move its data to another disk: "+advice.Run("move-data", "members="+host, "to=DIR")+".")
 }
 
 // adviseHosts returns a sentence after a space; "" if the check has read hosts.

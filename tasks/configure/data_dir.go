@@ -1,0 +1,62 @@
+package configure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// dataDropin is the name of the drop-in that the argument data_dropin has the text of.
+const dataDropin = "30-etcdplay-data.conf"
+
+func (a args) checkDataDir() error {
+	if a.DataDir != nil && a.Member != nil {
+		return &engine.ArgError{Arg: "data_dir", Text: "A member is configured with the data directory of its host. Remove data_dir, or remove member."}
+	}
+	if a.DataDropin != nil && a.DataDir == nil {
+		return &engine.ArgError{Arg: "data_dir", Text: "this argument is needed with data_dropin."}
+	}
+	return nil
+}
+
+// lacksData reports whether a data directory is shown to have no data. After move-data, member is a file there.
+func lacksData(ctx context.Context, r conn.Reader, dir string) bool {
+	member, err := r.Stat(ctx, path.Join(dir, "member"))
+	return errors.Is(err, fs.ErrNotExist) || (err == nil && member.Mode.IsRegular())
+}
+
+// setDataDir points the member to the directory to which its data was moved. It returns the flags whose values differed.
+func (a args) setDataDir(ctx context.Context, l engine.Look, c *etcdunit.Configuration) (changed []string, err error) {
+	if a.DataDir == nil {
+		return nil, nil
+	}
+	dir := *a.DataDir
+	if lacksData(ctx, l.Host, dir) {
+		return nil, fmt.Errorf("%s does not have the member's data; to move the data there, use %s", dir, advice.Run("move-data", "to="+dir))
+	}
+	before, _ := c.Start().DataDir()
+	wanted := []setting{{"data-dir", dir}}
+	if wal, _ := c.Value("wal-dir"); path.Clean(wal) == path.Join(before.Value, "member/wal") { // the default, written out
+		wanted = append(wanted, setting{"wal-dir", path.Join(dir, "member/wal")})
+	}
+	for _, s := range wanted {
+		if have, _ := c.Value(s.flag); have == s.value {
+			continue
+		}
+		if err := c.Set(ctx, s.flag, s.value); err != nil {
+			return nil, err
+		}
+		changed = append(changed, s.flag)
+	}
+	if a.DataDropin != nil {
+		err = c.Put(ctx, "/etc/systemd/system/"+a.unit(l.Cluster)+".d/"+dataDropin, *a.DataDropin, etcdunit.Dropin)
+	}
+	return changed, err
+}
