@@ -80,6 +80,7 @@ phase "survey" {
 phase "join" {
   on = var.new
 
+  # Creates the data directory, or sets its owner and mode.
   include "join/data-dir" {}
 
   task "systemd_dropin" "v2" {
@@ -107,6 +108,7 @@ phase "join" {
     like                  = [for h in cluster.members : h.name if h.name != var.new.name]
   }
 
+  # Writes the site's own drop-in or environment file if it has one.
   include "join/own-file" {}
 
   # Only now, with the old data moved aside and the new configuration written, may etcd start on this host again.

@@ -39,6 +39,7 @@ phase "survey" {
     state = var.set_old_data_aside ? "masked" : "stopped"
   }
 
+  # Gives the parent of the data directory to root, with mode 0755, if the user etcd owns it.
   include "join/own-parent" {}
 
   task "move" "set_aside" {
@@ -61,6 +62,7 @@ phase "join" {
   description = "Add the member, configure it from the response, start it, and promote it to a voter."
   on          = var.new
 
+  # Creates the data directory, or sets its owner and mode.
   include "join/data-dir" {}
 
   # 1. etcdctl member add
@@ -82,6 +84,7 @@ phase "join" {
     settings              = local.further_settings
   }
 
+  # Unmasks the unit, and writes the site's own drop-in or environment file if it has one.
   include "join/before-start" {}
 
   task "systemd_unit" "start" {
@@ -103,6 +106,7 @@ phase "join" {
     timeout   = var.health_timeout
   }
 
+  # If this phase fails: stops the new member, removes it from the cluster, and moves its data aside.
   include "join/rescue" {}
 }
 

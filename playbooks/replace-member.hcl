@@ -68,6 +68,7 @@ phase "remove" {
     from      = local.old.id
   }
 
+  # Gives the parent of the data directory to root, with mode 0755, if the user etcd owns it.
   include "join/own-parent" {}
 
   # 2. systemctl stop. Masked, so that a reboot does not start it with the old settings.
@@ -102,6 +103,7 @@ phase "join" {
   description = "Add the new member, configure it from the response, start it, and promote it to a voter."
   on          = local.target
 
+  # Creates the data directory, or sets its owner and mode.
   include "join/data-dir" {}
 
   # 3. etcdctl member add
@@ -122,6 +124,7 @@ phase "join" {
     settings              = task.settings.log_linked ? { "wal-dir" = task.settings.wal_dir } : null
   }
 
+  # Unmasks the unit, and writes the site's own drop-in or environment file if it has one.
   include "join/before-start" {}
 
   task "systemd_unit" "start" {
@@ -136,9 +139,11 @@ phase "join" {
     timeout   = var.health_timeout
   }
 
+  # If this phase fails: stops the new member, removes it from the cluster, and moves its data aside.
   include "join/rescue" {}
 }
 
+# If the new member has joined first: stops the old member now, removes it, and moves its data aside.
 include "replace-member/add-first" {}
 
 phase "prove" {

@@ -56,6 +56,7 @@ phase "evidence" {
   }
 
   include "restore-v3/checks" {}
+  # If the snapshot is a backup: fetches it into the state directory of this machine.
   include "restore-v3/source" {}
 }
 
@@ -71,6 +72,7 @@ phase "prepare" {
     path     = local.file
   }
 
+  # Creates the parent of the data directory or gives it to root, and creates a linked data directory that is lost.
   include "restore-v3/folders" {}
 
   task "upload" "send" {
@@ -133,6 +135,7 @@ phase "replace" {
   description = "Stop and mask every member, then replace the old data with the restored data."
   on_all      = local.reachable
 
+  # Writes a restore point on each host, from which undo-restore returns to the old cluster.
   include "restore-v3/way-back" {}
 
   task "systemd_unit" "halt" {
@@ -170,6 +173,7 @@ phase "replace" {
     missing_ok = true
   }
 
+  # If a phase fails from here on: starts the old members again, or goes back to the old data with undo-restore.
   include "restore-v3/rescue" {}
 }
 
@@ -192,6 +196,7 @@ phase "start" {
     )
   }
 
+  # Unmasks the unit, and writes the site's own drop-in or environment file if it has one.
   include "restore-v3/before-start" {}
 
   # 8. systemctl start. A member is ready only once there is a quorum, so this does not wait for any of them.
@@ -241,6 +246,7 @@ phase "grow" {
   }
 }
 
+# After a quarantine: gives all members their client URLs, and restarts them one at a time.
 include "restore-v3/quarantine" {}
 
 phase "prove" {
