@@ -238,7 +238,18 @@ type Task struct {
 
 	Call *Call // for the type playbook; else nil
 
+	Templates []OwnTemplate
+
 	Range Range // of the block's header
+}
+
+// OwnTemplate is a template that a site has written for an argument of a task.
+type OwnTemplate struct {
+	Arg  string
+	Path string
+	// PassedOverBy is the file of the shipped playbook that reads the shipped template of that name instead;
+	// "" if the argument comes from the site's.
+	PassedOverBy string
 }
 
 // Looping reports whether the task's results are a map by key.

@@ -335,6 +335,9 @@ type Planned struct {
 	// Warnings are shown above the tasks and named in the summary. Equal ones of several tasks are shown once.
 	// Summary and Detail suffice.
 	Warnings Diagnostics
+	// Unused says, by the name of an argument, why the task does not use it on this host, and how to force that.
+	// A plan shows these sentences if the argument comes from a template of the site.
+	Unused map[string]string
 }
 
 // Action is a few words for the top of a plan. Actions with the same Do are shown together:

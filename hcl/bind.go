@@ -236,6 +236,8 @@ func (b binder) buildTasks(bound *bindings, list []*syntax.Task) []*engine.Task 
 			Pre:      buildConditions(bound, t.Pre),
 			Post:     buildConditions(bound, t.Post),
 			Range:    *diag.Range(t.Range),
+
+			Templates: bound.playbook.ownTemplates[t.Name],
 		}
 		if r := t.Retry; r != nil {
 			task.Retry = &engine.Retry{

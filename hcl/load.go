@@ -55,6 +55,8 @@ type Playbook struct {
 	valid   bool     // Load found no errors
 	whole   bool     // all its files were read and merged, so that it can be resolved despite errors
 	uses    sync.Map // *syntax.Expr to *uses, of those that were asked for
+
+	ownTemplates map[string][]engine.OwnTemplate // by task
 }
 
 // loader loads a playbook and those that it calls, which share it.
@@ -66,6 +68,7 @@ type loader struct {
 	cache          *syntax.Cache // may be nil
 	sources        map[string][]byte
 	templates      *eval.Templates
+	siteFolders    []string        // in which a site may expect its templates to be found
 	borrowed       map[string]bool // the paths of templates that do not exist, for which shipped ones are taken
 	folders        map[string]*check.Folder
 	loaded         map[string]*Playbook // called playbooks by path; nil for one that cannot be loaded
@@ -81,6 +84,10 @@ func Load(path string, o Options) (*Playbook, engine.Diagnostics) {
 	src, err := s.read(path)
 	if err != nil {
 		return s.emptyPlaybook(path), engine.Diagnostics{unreadableFile(path, err)}
+	}
+	s.siteFolders = []string{filepath.Dir(path)}
+	if s.equalsShipped(filepath.Base(path), src) {
+		s.siteFolders = append(s.siteFolders, ".")
 	}
 	p, found := s.loadPlaybook(path, src, nil)
 	found = append(found, s.calleeFindings...)
@@ -162,6 +169,7 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 	checked, more := check.Check(in)
 	p.Playbook = checked
 	p.digest = p.computeDigest()
+	p.ownTemplates = s.findOwnTemplates(p)
 	return p, diag.Sort(s.moveToCopies(append(found, more...), layers...))
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/event"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/managed"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
@@ -46,6 +47,20 @@ type (
 	Failure   = event.Failure
 	EventKind = event.EventKind
 	Follower  = event.Follower
+)
+
+// Types for what a run has changed in files that Ansible, Puppet or a similar tool manages.
+type (
+	CarriedValue  = managed.Value
+	CarriedChange = managed.Change
+)
+
+// The values of CarriedChange.
+const (
+	SettingSet     = managed.SettingSet
+	SettingRemoved = managed.SettingRemoved
+	LinesChanged   = managed.LinesChanged
+	FileRemoved    = managed.FileRemoved
 )
 
 // The values of EventKind.

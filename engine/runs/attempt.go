@@ -351,17 +351,17 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	}
 	hands := engine.Hands{Look: look, Host: host, Stop: x.stopped()}
 	hands.Guard = func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }
-	results, err := x.applyAndVerify(ctx, hands, state)
+	results, err := x.applyAndVerify(ctx, hands, state, planned)
 	x.unmarkMemberStopping(err)
 	return results, err
 }
 
 // applyAndVerify makes the change and checks its result on the live system.
-func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engine.State) (cty.Value, error) {
+func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engine.State, planned engine.Planned) (cty.Value, error) {
 	x.endQuiet() // for the other rounds of a parallel task
 	defer x.endQuiet()
 	look := h.Look
-	results, err := x.t.Type.Apply(ctx, h, x.plain, state)
+	results, err := x.applyNotingEdits(ctx, h, state, planned)
 	killPoint("P4 " + x.address)
 	if err != nil {
 		if results, err = x.settleError(ctx, look, state, err); err != nil {

@@ -86,6 +86,7 @@ func (r *runner) recordLocked(line any) error {
 	}
 	r.recorded = r.env.now()
 	r.past.NoteTrace(line)
+	r.past.NoteEdits(line)
 	return nil
 }
 
@@ -280,7 +281,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	}
 	r.emit(Event{
 		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: r.past.Outage + r.exposure.Outage.End(now), Blind: r.exposure.Blind, Outputs: outs,
-		After: r.exposure.BudgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err),
+		After: r.exposure.BudgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err), CarryOver: r.listCarryOver(),
 	})
 	return o
 }

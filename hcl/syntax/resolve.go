@@ -69,6 +69,10 @@ func (r *resolver) replaceBlock(b *hclsyntax.Block, text string) {
 func (r *resolver) insertAbove(line hcl.Range, text string) {
 	f := r.findFile(line)
 	at := leadingCommentStart(f, line.Start.Byte)
+	if at == 0 && f.parent != nil { // a comment above the include is about this line too
+		r.insertAbove(f.include.TypeRange, text)
+		return
+	}
 	r.addEdits(f, Edit{at, at, text})
 }
 

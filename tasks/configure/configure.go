@@ -105,6 +105,12 @@ func check(a args) error {
 }
 
 func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
+	planned, r := planEdits(p, a, s)
+	planned.Unused = explainUnusedDropin(p, a, s)
+	return planned, r
+}
+
+func planEdits(p engine.Planning, a args, s state) (engine.Planned, results) {
 	switch {
 	case !p.Observed:
 		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are defined", Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}

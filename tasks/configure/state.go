@@ -42,6 +42,8 @@ type state struct {
 
 	steps  []string // what changes, in words
 	staged bool     // an edit is that of a manifest
+
+	unlikeDropin string // in what the host of Like differs from the given drop-in, so that this is not used
 }
 
 // edit is a file that is changed. Its text may have secrets, so only hashes are recorded.
@@ -101,7 +103,7 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 			}
 			err := a.takeSettings(ctx, m, c, own, rename)
 			if err == nil && !own {
-				err = a.putDropin(ctx, l.Cluster, c)
+				s.unlikeDropin, err = a.putDropin(ctx, l.Cluster, c)
 			}
 			if err != nil {
 				return s.refuse(l, err), ctx.Err()

@@ -32,6 +32,8 @@ type undoState struct {
 	Kept     []kept   `json:"kept"`
 	Settings []string `json:"settings"` // that differ between the files and what was kept
 	Reload   bool     `json:"reload"`   // systemd has to read the unit files again
+
+	diffs []engine.Diff
 }
 
 func (s undoState) results() undoResults {
@@ -70,24 +72,40 @@ func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (s undoState, e
 		isKept := slices.ContainsFunc(s.Kept, func(k kept) bool { return k.Path == f.Path })
 		s.Reload = s.Reload || (isKept && f.Kind == etcdunit.UnitSource)
 	}
-	s.Settings, err = compareKept(ctx, l, c, s.Kept)
+	if s.diffs, err = readKept(ctx, l, files, s.Kept); err != nil {
+		return s, err
+	}
+	s.Settings, err = compareKept(ctx, c, s.diffs)
 	return s, err
 }
 
+// readKept returns how the files change when they are put back.
+func readKept(ctx context.Context, l engine.Look, files []etcdunit.File, all []kept) (diffs []engine.Diff, err error) {
+	for _, k := range all {
+		d := engine.Diff{Path: k.Path, Action: "remove", Removed: k.Created}
+		if f := lists.Find(files, func(f etcdunit.File) bool { return f.Path == k.Path }); f != nil {
+			d.Before, d.Exists = f.Before, f.Exists
+		}
+		if !k.Created {
+			text, err := l.Host.ReadFile(ctx, keptName(k.Path, l.RunID))
+			if err != nil {
+				return nil, err
+			}
+			d.Action, d.After = "put back", string(text)
+		}
+		diffs = append(diffs, d)
+	}
+	return diffs, nil
+}
+
 // compareKept returns the settings that the files have with other values than what was kept.
-func compareKept(ctx context.Context, l engine.Look, c *etcdunit.Configuration, all []kept) (differ []string, err error) {
+func compareKept(ctx context.Context, c *etcdunit.Configuration, diffs []engine.Diff) (differ []string, err error) {
 	now := map[string]string{}
 	for _, flag := range c.Flags() {
 		now[flag], _ = c.Value(flag)
 	}
-	for _, k := range all {
-		var text []byte
-		if !k.Created {
-			if text, err = l.Host.ReadFile(ctx, keptName(k.Path, l.RunID)); err != nil {
-				return nil, err
-			}
-		}
-		if err := c.Put(ctx, k.Path, string(text), etcdunit.OtherFile); err != nil {
+	for _, d := range diffs {
+		if err := c.Put(ctx, d.Path, d.After, etcdunit.OtherFile); err != nil {
 			return nil, err
 		}
 	}
@@ -107,9 +125,9 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 	case len(s.Kept) == 0:
 		return engine.Planned{Needed: true, Summary: "daemon-reload"}, r
 	case len(s.Settings) == 0:
-		return engine.Planned{Needed: true, Summary: "put back " + strings.Join(r.Files, ", ")}, r
+		return engine.Planned{Needed: true, Diffs: s.diffs, Summary: "put back " + strings.Join(r.Files, ", ")}, r
 	default:
-		return engine.Planned{Needed: true, Summary: fmt.Sprintf("put back the old %s in %s. To try another value, start a new run", strings.Join(s.Settings, ", "), strings.Join(r.Files, ", "))}, r
+		return engine.Planned{Needed: true, Diffs: s.diffs, Summary: fmt.Sprintf("put back the old %s in %s. To try another value, start a new run", strings.Join(s.Settings, ", "), strings.Join(r.Files, ", "))}, r
 	}
 }
 

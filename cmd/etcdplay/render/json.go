@@ -55,6 +55,7 @@ type Record struct {
 	Counts        map[string]int          `json:"counts,omitempty"`
 	Headline      map[string][]string     `json:"headline,omitempty"` // the top of a plan: will, tolerates, if_it_fails
 	Failure       *FailureRecord          `json:"failure,omitempty"`
+	CarryOver     []runs.CarriedValue     `json:"carry_over,omitempty"` // of summary: changes of managed files
 	Diagnostic    json.RawMessage         `json:"diagnostic,omitempty"`
 	Diagnostics   json.RawMessage         `json:"diagnostics,omitempty"`
 	Data          any                     `json:"data,omitempty"` // of commands that print something of their own
@@ -155,6 +156,7 @@ func EventRecord(ev runs.Event, findings func(engine.Diagnostics) json.RawMessag
 	case runs.TaskEnd:
 		r.Changed = &ev.Changed
 	case runs.Summary:
+		r.CarryOver = ev.CarryOver
 		if exposed := ev.Exposed.Seconds(); exposed > 0 || !ev.Blind {
 			r.Exposed, r.NoQuorum = &exposed, ev.NoQuorum.Seconds()
 		}

@@ -106,7 +106,7 @@ func (r *Reporter) Event(ev runs.Event) {
 	case runs.Summary:
 		r.printFolded()
 		s.Show()
-		s.Print(s.Paint.Wrap(r.summaryText(ev)))
+		s.Print(s.Paint.Wrap(r.summaryText(ev)) + s.Paint.carryOverText(ev.CarryOver))
 		s.Tell(r.failureText(ev))
 	}
 }

@@ -63,7 +63,8 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	s3 fail FIELD=VALUE…  has requests fail, such as status=503 code=SlowDown times=3: see s3test.Fault
 //	s3 heal               ends that
 //
-// and the conditions [s3], that there is such a server, [long] (not go test -short), [etcd:3.5], an etcd of that
+// and the conditions [s3], that there is such a server, [ansible], that it is installed,
+// [long] (not go test -short), [etcd:3.5], an etcd of that
 // version below $ETCDPLAY_ETCDS, [large], that $ETCDPLAY_LARGE asks for what takes
 // minutes and some ten GiB of disk, and [namespaces], a system that lets a script have
 // a network of its own. [chosen] is that $ETCDPLAY_SCRIPT_ETCD chooses the version
@@ -155,6 +156,12 @@ func condition(name string) (bool, error) {
 		return !testing.Short(), nil
 	case name == "s3":
 		return hasS3()
+	case name == "ansible":
+		_, err := exec.LookPath("ansible-playbook")
+		if err != nil && os.Getenv("ETCDPLAY_NOSKIP") == "1" {
+			return false, fmt.Errorf("ansible-core is needed, since ETCDPLAY_NOSKIP is 1: %w", err)
+		}
+		return err == nil, nil
 	case name == "large":
 		return os.Getenv("ETCDPLAY_LARGE") != "", nil
 	case name == "chosen":

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/managed"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -42,6 +43,8 @@ type Event struct {
 	NoQuorum      time.Duration // of summary: the part of Exposed in which the cluster had no quorum
 	Blind         bool          // of summary: for some time no member answered, so Exposed may be too small
 	Failure       *Failure      // of summary; nil if the run was OK, but for an abort whose rescue is incomplete
+
+	CarryOver []managed.Value // of summary: what the run has changed in files that another tool manages
 }
 
 // Failure is why a run stopped, and how to continue it.

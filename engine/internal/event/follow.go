@@ -391,5 +391,8 @@ func (f *Follower) summary(at time.Time, status outcome.Status, why *Failure) Ev
 		live := f.state.Live
 		x, outage = x+live.End(at), outage+live.Outage.End(at)
 	}
-	return Event{Kind: Summary, Time: at, Status: status, Elapsed: at.Sub(f.began), Exposed: x, NoQuorum: outage, Blind: f.state.Live.Blind, Failure: why}
+	return Event{
+		Kind: Summary, Time: at, Status: status, Elapsed: at.Sub(f.began), Exposed: x, NoQuorum: outage, Blind: f.state.Live.Blind,
+		Failure: why, CarryOver: f.state.ListCarryOver(),
+	}
 }

@@ -39,6 +39,7 @@ type State struct {
 	overrides    []string
 	Pairs        HookPairs
 	outside      []OutsideTask
+	edits        []taskEdit         // of managed files
 	Contacts     map[string]Contact // by host, or by address of a jump host
 	Members      *MembersLine       // what the run expects; nil if nothing
 	Own          owned              // the members that the run found at its beginning or added
@@ -85,7 +86,7 @@ func readLinesOfEnded(payloads []json.RawMessage) (*State, error) {
 		return ReadLines(payloads)
 	}
 	few := lists.Filter(payloads, func(p json.RawMessage) bool {
-		return !slices.Contains([]string{"intent", "done", "fail", "loop", "answer", "cluster", "gone", "spare"}, KindOf(p))
+		return !slices.Contains([]string{"intent", "done", "fail", "loop", "answer", "cluster", "gone", "spare", "edit"}, KindOf(p))
 	})
 	f, err := ReadLines(few)
 	if err == nil {
@@ -153,11 +154,13 @@ func (f *State) AddLine(p json.RawMessage) error {
 				after = &begun.Budget // the task did not change it
 			}
 			f.noteBudget(after, l.At)
+			f.NoteEdits(l)
 			f.AddDone(l)
 		})
 	case "fail":
 		return DecodeLine(p, func(l FailLine) {
 			f.addFailure(l, l.status())
+			f.NoteEdits(l)
 			f.NoteTrace(l)
 			f.NoteMembersChange(l.Task, l.Members)
 			if l.Effect == EffectNone {
@@ -170,6 +173,8 @@ func (f *State) AddLine(p json.RawMessage) error {
 				delete(f.Open, l.Task)
 			}
 		})
+	case "edit":
+		return DecodeLine(p, func(l EditLine) { f.NoteEdits(l) })
 	case "hook":
 		return DecodeLine(p, f.addPair)
 	case "back":

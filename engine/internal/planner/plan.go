@@ -149,8 +149,10 @@ type Entry struct {
 
 	Definition *engine.Type // the type that Type names; nil for a phase, and in a plan that was read from a file
 
-	hooks hookMoment
-	probe engine.StartProbe
+	hooks     hookMoment
+	probe     engine.StartProbe
+	managed   []managedFile
+	templates []templateUse
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

@@ -128,6 +128,8 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		return nil, err
 	}
 	m.warnOfLogouts(ctx)
+	m.warnOfManagedFiles()
+	m.warnOfUnusedTemplates()
 	m.countEntries()
 	if m.resumed == nil && len(m.plan.Failed) == 0 {
 		m.planHeadline(s)

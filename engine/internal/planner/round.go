@@ -172,6 +172,7 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 			e.Perhaps = true
 		case !b:
 			e.Skipped, e.Perhaps = true, false
+			e.templates = judgeSkippedTemplates(t)
 			e.Results = evaluate.NullResults(t, outcome.Skipped)
 			w.plan.Entries = append(w.plan.Entries, *e)
 			return e.Results, nil

@@ -32,6 +32,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, MaskDetails(planned.Details)
 	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
+	e.templates = judgeTemplates(t, planned.Unused)
 	w.addWarnings(planned.Warnings)
 	if e.Effect == engine.Read {
 		e.Needed = false
@@ -68,6 +69,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			w.begun = w.world.Clone().Cluster
 		}
 		rewrites := w.listRewrites(ctx, t, e, s, args, state)
+		e.managed = w.findManaged(ctx, t, e, s, rewrites)
 		w.advance(func(model *world.World) {
 			if len(rewrites) > 0 {
 				model.Host(e.Host).MarkRewritten(rewrites)
