@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
@@ -40,6 +41,10 @@ sed -i 's,data-dir=/var/lib/etcd,&/default,' /etc/systemd/system/etcd.service &&
 
 	clients := l.useMembers(3)
 	l.etcdplay(0, append([]string{"run", "--yes"}, move...)...)
+	l.stopMoveClients(clients)
+
+	clients = l.useMembers(3)
+	clients.MayBeRefused = true // a leader may lose its power
 	for host := 1; host <= 3; host++ {
 		l.reboot(host)
 		l.awaitMoved(host)
@@ -61,18 +66,14 @@ sed -i 's,data-dir=/var/lib/etcd,&/default,' /etc/systemd/system/etcd.service &&
 	// Another tool puts the old setting back. check reports that while etcd runs, and a restart finds no stale data.
 	const setDataDir = "sed -i 's,data-dir=[^ ]*,data-dir=%s,' /etc/systemd/system/etcd.service && systemctl daemon-reload"
 	l.shell(3, fmt.Sprintf(setDataDir, "/var/lib/etcd"))
-	if out, code := l.attempt(nil, "check", "-i", inventory); code == 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), "next start would look for") {
+	if out, code := l.attempt(nil, "check", "-i", inventory); code == 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), "/var/lib/etcd, which contains no member data") {
 		t.Errorf("check with the old setting: exit code %d\n%s", code, out)
 	}
 	l.shell(3, "! systemctl restart etcd && test -f /var/lib/etcd/member")
 	l.shell(3, fmt.Sprintf(setDataDir, movedData)+" && systemctl restart etcd")
 	l.awaitMoved(3)
 
-	report, err := clients.Stop()
-	t.Log(report)
-	if err != nil {
-		t.Error(err)
-	}
+	l.stopMoveClients(clients)
 	l.whole(1, 2, 3)
 }
 
@@ -144,6 +145,7 @@ func killMoveData(t *testing.T, then string) {
 		l.shell(2, "rm -rf /ssd/etcd /var/lib/etcd/member.moved-*")
 	}
 	clients := l.useMembers(3)
+	clients.MayBeRefused = true // a leader may lose its power
 	file := filepath.Join(t.TempDir(), "points")
 	if out, code := l.attempt([]string{"ETCDPLAY_KILL_COUNT=" + file}, moveTo(movedData)...); code != 0 {
 		t.Fatalf("undisturbed run: exit code %d\n%s", code, out)
@@ -172,10 +174,16 @@ func killMoveData(t *testing.T, then string) {
 		l.prints(2, "ls -d /ssd/etcd/member/ /var/lib/etcd/member/ /ssd/etcd/member.copy-* /var/lib/etcd/member.copy-* 2>/dev/null | wc -l", "1\n")
 		moveBack()
 	}
+	l.stopMoveClients(clients)
+}
+
+// stopMoveClients fails if a write that was accepted is lost.
+func (l *lab) stopMoveClients(clients *load.Clients) {
+	l.t.Helper()
 	report, err := clients.Stop()
-	t.Log(report)
+	l.t.Log(report)
 	if err != nil {
-		t.Error(err)
+		l.t.Error(err)
 	}
 }
 
