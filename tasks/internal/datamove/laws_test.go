@@ -2,6 +2,7 @@ package datamove
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -36,6 +37,13 @@ func TestLaws(t *testing.T) {
 	}
 	if err := host.Units().Stop(t.Context(), box.Unit()); err != nil {
 		t.Fatal(err)
+	}
+	// Each fingerprint reads all files, and etcd reserves 80 MB of zeros in them. It does not start again.
+	files, _ := filepath.Glob(filepath.Join(box.HostRoot(host.Name()), box.DataDir(), "member/*/*")) // the pattern is right
+	for _, file := range files {
+		if err := os.Truncate(file, 32<<10); err != nil {
+			t.Fatal(err)
+		}
 	}
 	old, moved := cty.StringVal(box.DataDir()), cty.StringVal("/var/lib/etcd-moved")
 	for _, step := range []struct {
