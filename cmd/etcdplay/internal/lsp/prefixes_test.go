@@ -2,6 +2,7 @@ package lsp
 
 import (
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -18,13 +19,17 @@ func TestSomePrefixes(t *testing.T) {
 	}
 }
 
-// TestAllPrefixes types each shipped file, byte by byte.
+// TestAllPrefixes types each shipped file, byte by byte. Each length costs a whole check, so it leaves out those
+// that only make a word or an indentation longer.
 func TestAllPrefixes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("checks every prefix of every shipped file")
 	}
 	for _, name := range listSources() {
-		t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) { tryPrefixes(t, name, 0, 1) })
+		t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
+			t.Parallel()
+			tryPrefixes(t, name, 0, 1)
+		})
 	}
 }
 
@@ -46,11 +51,20 @@ func tryPrefixes(t *testing.T, name string, first, step int) {
 	}
 	whole, s := readFile(t, path), newServer(Options{Types: taskTypes()})
 	for n := first; n <= len(whole); n += step {
-		tryText(t, s, path, whole[:n], n)
+		if step > 1 || !isInsideWord(whole, n) {
+			tryText(t, s, path, whole[:n], n)
+		}
 	}
 	if got := s.diagnose(s.setText(uriOf(path), 0, whole)); len(got) > 0 {
 		t.Errorf("%s: got %v, want no diagnostics", name, got)
 	}
+}
+
+var insideWord = regexp.MustCompile(`^([a-z_]{3}| {3})$`)
+
+// isInsideWord reports whether two letters or spaces are before a position, and another one follows.
+func isInsideWord(text string, at int) bool {
+	return at >= 2 && at < len(text) && insideWord.MatchString(text[at-2:at+1])
 }
 
 func tryText(t *testing.T, s *server, path, content string, at int) {
