@@ -39,7 +39,7 @@ var jobs = map[Job][]string{
 		"purge", "schedule", "snapshot-v3", "leave-member", "stop-stray", "rolling-reboot", "reboot-member", "disable-auth", "restore-keys",
 	},
 	Restart:   {"rolling-restart", "restart-member", "start-member"},
-	Configure: {"configure", "configure-member", "enable-jwt"},
+	Configure: {"configure", "configure-member", "enable-jwt", "move-data", "move-data-member"},
 	Replace:   {"replace-member", "join-member"},
 	Remove:    {"remove-member"},
 	Restore:   {"restore-v3", "undo-restore"},

@@ -71,6 +71,8 @@ func TestCopiesHaveTheJobOfTheirOriginal(t *testing.T) {
 		"join-member-v2":        {"new=spare"},
 		"leave-member":          {"id=1", "id=1 host=a"},
 		"move-cluster":          {"to=spare"},
+		"move-data":             {"to=/mnt/etcd"},
+		"move-data-member":      {"member=a to=/mnt/etcd"},
 		"provision-member":      {"new=spare directory=/out"},
 		"purge":                 {"old=a:/var/lib/etcd.replaced-20260101T000000Z-abcd"},
 		"reboot-member":         {"member=a"},
