@@ -105,6 +105,8 @@ type taskImpl interface {
 	waits() bool
 	await(args, results cty.Value) error
 	plan(p Planning, args cty.Value, s State) (Planned, cty.Value)
+	prepares() bool
+	prepare(ctx context.Context, l Look, args cty.Value)
 	prechecks() bool
 	precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error
 	footprint(ctx context.Context, l Look, args cty.Value, s State) Footprint
@@ -271,6 +273,13 @@ func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, ct
 	}
 	planned, r := d.spec.Plan(p, a, d.st(s))
 	return planned, d.out(r, planned.Unknown)
+}
+
+func (d defined[A, S, R]) prepares() bool { return d.spec.Prepare != nil }
+
+func (d defined[A, S, R]) prepare(ctx context.Context, l Look, args cty.Value) {
+	a, _ := d.in(args)
+	d.spec.Prepare(ctx, l, a)
 }
 
 func (d defined[A, S, R]) prechecks() bool { return d.spec.Precheck != nil }

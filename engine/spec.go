@@ -79,6 +79,10 @@ type Spec[A, S, R any] struct {
 	// &ArgError{Arg, Text}.
 	Check func(a A) error
 
+	// Prepare does slow work of Observe ahead, and leaves the result in Look.Kept. A plan calls it at its start, beside
+	// its other reads, for a task without a host that runs for certain. Arguments that need results of tasks are zero.
+	Prepare func(ctx context.Context, l Look, a A)
+
 	// Observe reads the present state. For a read type, Report makes R from S.
 	Observe func(ctx context.Context, l Look, a A) (S, error)
 

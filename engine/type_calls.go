@@ -62,6 +62,12 @@ func (t *Type) Waits(args cty.Value) bool {
 // Await says why the results of a task that Waits are not yet the wanted ones; nil if they are.
 func (t *Type) Await(args, results cty.Value) error { return t.impl.await(args, results) }
 
+// Prepares reports whether the type has a Prepare.
+func (t *Type) Prepares() bool { return t.impl != nil && t.impl.prepares() }
+
+// Prepare does slow work of Observe ahead. The arguments may be unknown.
+func (t *Type) Prepare(ctx context.Context, l Look, args cty.Value) { t.impl.prepare(ctx, l, args) }
+
 // Prechecks reports whether the type has a Precheck.
 func (t *Type) Prechecks() bool { return t.impl.prechecks() }
 

@@ -52,6 +52,9 @@ func (t detoured) observe(ctx context.Context, l Look, args cty.Value) (s State,
 	return s, err
 }
 
+// prepares is false, because the work would not take the detour.
+func (detoured) prepares() bool { return false }
+
 func (t detoured) precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error {
 	return t.detour(ctx, Access{Look: l, Args: args}, func(a Access) error { return t.taskImpl.precheck(ctx, a.Look, a.Args, w) })
 }

@@ -65,6 +65,8 @@ func (t standIn) plan(p Planning, args cty.Value, _ State) (Planned, cty.Value) 
 	return planned, cty.ObjectVal(unknown)
 }
 
+func (standIn) prepares() bool { return false }
+
 func (standIn) precheck(context.Context, Look, cty.Value, *world.World) error { return nil }
 
 func (standIn) guard(string, cty.Value, State, *world.World) world.Verdict { return world.Verdict{} }

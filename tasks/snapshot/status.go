@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -21,7 +22,7 @@ func Status() *engine.Type {
 			"Like the other types, it also reads one that is packed with zip, tar, gzip or zstd.",
 		Effect: engine.Read, Where: engine.Either, Retryable: true, Timeout: defaultTimeout,
 		Usual: engine.Usual{Seconds: 0.35, PerGiB: 2},
-		Check: checkStatus, Observe: observeStatus, Report: reportStatus, Plan: planStatus,
+		Check: checkStatus, Prepare: prepareStatus, Observe: observeStatus, Report: reportStatus, Plan: planStatus,
 	})
 }
 
@@ -77,8 +78,22 @@ type statusState struct {
 
 func checkStatus(a statusArgs) error { return checkVersion(a.ServerVersion) }
 
+func (a statusArgs) request(c engine.Cluster) statusRequest {
+	return statusRequest{Path: a.Path, Unhashed: a.SkipHashCheck, User: c.Auth.Username}
+}
+
+// prepareStatus checks a large file while the hosts are read.
+func prepareStatus(ctx context.Context, l engine.Look, a statusArgs) {
+	if memo.Stamp(ctx, nil, a.Path) != "" {
+		_, _ = readStatus(ctx, l, a.request(l.Cluster)) // observeStatus will report the error
+	}
+}
+
+// localCheck is held while a file of this machine is checked, so that observeStatus waits for prepareStatus.
+type localCheck struct{ sync.Mutex }
+
 func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusState, err error) {
-	read, err := readStatus(ctx, l, statusRequest{Path: a.Path, Unhashed: a.SkipHashCheck, User: l.Cluster.Auth.Username})
+	read, err := readStatus(ctx, l, a.request(l.Cluster))
 	if err != nil {
 		return c, err
 	}
@@ -91,6 +106,12 @@ func readStatus(ctx context.Context, l engine.Look, q statusRequest) (read statu
 	type status struct {
 		request statusRequest
 		answer  statusAnswer
+	}
+	if l.Host == nil {
+		l.Say("checking %s", q.Path)
+		checking := memo.Shared[localCheck](l.Kept)
+		checking.Lock()
+		defer checking.Unlock()
 	}
 	stamp := memo.Stamp(ctx, l.Host, q.Path)
 	if last, ok := memo.Get[status](l.Kept, stamp); ok && last.request == q {

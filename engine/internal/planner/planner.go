@@ -87,6 +87,7 @@ func newPlanner(p *engine.Program, env Env) *planner {
 }
 
 func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
+	defer m.prepareReads(ctx, p)()
 	m.env.PreconnectForPlan(ctx, p)
 	var replaced bool
 	var elsewhere []string
