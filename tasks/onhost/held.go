@@ -114,6 +114,34 @@ func (t *Tool) askHeld(ctx context.Context, r conn.Reader, verb string, request 
 	return res, err
 }
 
+// holdVerb is a verb that does nothing.
+const holdVerb = "hold"
+
+// Hold makes sure that the host has or holds the program, and changes nothing there.
+func (t *Tool) Hold(ctx context.Context, r conn.Reader) error {
+	if t.installed || t.holder != "" {
+		return t.cannotRun
+	}
+	return t.Ask(ctx, r, holdVerb, struct{}{}, &struct{}{})
+}
+
+// AskWithSecrets is Ask for a request that must not be visible on the host. Call Hold first.
+func (t *Tool) AskWithSecrets(ctx context.Context, r conn.Reader, verb string, q, a any) error {
+	request, err := encodeRequest(q)
+	if err != nil {
+		return err
+	}
+	argv := []string{t.path, Command, verb}
+	if p, isHeld := t.held(); isHeld && !t.installed {
+		argv = p.command(execHeld, Command, verb)
+	}
+	res, err := r.Query(ctx, conn.Command{Argv: argv, Stdin: request})
+	if err != nil {
+		return err
+	}
+	return decodeAnswer(verb, res.ExitCode, res.Stdout, res.Stderr, a)
+}
+
 // Provide makes sure that Do has a program to run. It installs one, unless the host holds it for this command.
 func (t *Tool) Provide(ctx context.Context, h conn.Host, progress func(done, total int64)) error {
 	if _, ok := t.held(); ok {

@@ -134,6 +134,7 @@ func Serve(ctx context.Context, verbs []Verb, args []string, stdin io.Reader, st
 	if in.V != protocol {
 		return misuse("the request has protocol version %d, but this binary supports %d", in.V, protocol)
 	}
+	verbs = append(slices.Clip(verbs), Define(holdVerb, func(context.Context, Root, struct{}) (done struct{}, err error) { return done, nil }))
 	i := slices.IndexFunc(verbs, func(v Verb) bool { return v.Name == args[0] })
 	if i < 0 {
 		return misuse("unknown verb %q", args[0])

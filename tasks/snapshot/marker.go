@@ -25,6 +25,9 @@ import (
 // ignores it. It is written last, so a directory without it is incomplete.
 const MarkerName = "RESTORED.json"
 
+// pendingMarkerName is the name of the marker while the snapshot becomes the database.
+const pendingMarkerName = "RESTORING.json"
+
 // Marker is the content of that file.
 type Marker struct {
 	Format         int      `json:"format"`

@@ -54,6 +54,8 @@ type saveRequest struct {
 	Patience time.Duration `json:"patience,omitempty"`
 	// LineTrial is the time after which a slow transfer begins again, compressed; zero means never.
 	LineTrial time.Duration `json:"-"`
+	// Relay gets the snapshot through the member's host, compressed; nil if there is no such way.
+	Relay openSnapshot `json:"-"`
 }
 
 // partPath is the name of the incomplete file, which is unique to the run.
@@ -94,11 +96,8 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 		ClusterID: fmt.Sprintf("%x", st.Header.ClusterId), MemberID: fmt.Sprintf("%x", st.Header.MemberId),
 	}
 	part, final := root.Path(q.partPath()), root.Path(q.Path)
-	if err := os.Remove(part); err != nil && !errors.Is(err, fs.ErrNotExist) { // from an earlier attempt of this run
-		return r, err
-	}
 	defer os.Remove(part) // after success it no longer exists
-	if r.Contents, err = receiveFastest(ctx, c, part, q, progress); err != nil {
+	if r.Contents, err = (transfer{q, c, part, progress}).receiveFastest(ctx, st.DbSize); err != nil {
 		err = explainRefusal(err)
 		if isLoginRefused(err) {
 			err = q.Source.explainNoLeader(ctx, dial, err)
@@ -113,11 +112,30 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 	return r, r.install(part, final)
 }
 
+// snapshotStream returns the next block of a snapshot, which the caller may keep, and about how many bytes follow.
+// After the last block, the error is io.EOF.
+type snapshotStream func() (block []byte, left int64, err error)
+
+// openSnapshot begins the transfer of a snapshot, which ends with ctx.
+type openSnapshot func(ctx context.Context) (snapshotStream, error)
+
+// requestSnapshot returns the way to the snapshot of the member that a client is connected to.
+func requestSnapshot(c *clientv3.Client, options ...grpc.CallOption) openSnapshot {
+	return func(ctx context.Context) (snapshotStream, error) {
+		codec := grpc.ForceCodecV2(unpooled{encoding.GetCodecV2("proto")})
+		stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, append(options, codec)...)
+		return func() ([]byte, int64, error) {
+			m, err := stream.Recv()
+			return m.GetBlob(), int64(m.GetRemainingBytes()), err
+		}, err
+	}
+}
+
 // receiveSnapshot writes the member's snapshot to a new file, verifies the checksum and
 // syncs the file to disk.
-func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patience time.Duration, progress func(done, total int64),
-	options ...grpc.CallOption,
-) (got Contents, err error) {
+func receiveSnapshot(ctx context.Context, open openSnapshot, path string, patience time.Duration, progress func(done, total int64)) (got Contents, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return got, err
@@ -126,20 +144,18 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 	defer func() { err = cmp.Or(err, stopSyncing(), f.Close()) }()
 	received := func() {}
 	if patience > 0 {
-		waiting, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
 		timer := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the member has sent nothing for %s", patience)) })
 		defer timer.Stop()
-		ctx, received = waiting, func() { timer.Reset(patience) }
+		received = func() { timer.Reset(patience) }
 	}
-	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, append(options, grpc.ForceCodecV2(unpooled{encoding.GetCodecV2("proto")}))...)
+	next, err := open(ctx)
 	if err != nil {
 		return got, err
 	}
 	sum := newChecksummer()
 	defer sum.finish()
 	for {
-		m, err := stream.Recv()
+		b, left, err := next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -147,9 +163,8 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 			return got, cmp.Or(context.Cause(ctx), err)
 		}
 		received()
-		b := m.GetBlob()
 		if got.Size == 0 {
-			if err := checkSpace(path, int64(len(b))+int64(m.GetRemainingBytes())); err != nil {
+			if err := checkSpace(path, int64(len(b))+left); err != nil {
 				return got, err
 			}
 		}
@@ -158,7 +173,7 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 		}
 		got.Size += int64(len(b))
 		sum.next <- b
-		progress(got.Size, got.Size+int64(m.GetRemainingBytes()))
+		progress(got.Size, got.Size+left)
 	}
 	whole, pages, said := sum.finish()
 	got.SHA256, got.Sum = hex.EncodeToString(whole), hex.EncodeToString(said)

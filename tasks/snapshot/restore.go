@@ -3,12 +3,14 @@ package snapshot
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
@@ -48,6 +50,7 @@ type restoreArgs struct {
 	LastRevision   *int64   `play:"last_revision" doc:"The highest revision that clients have seen. A revision_bump that does not exceed it is refused." default:"unknown"`
 	ServerVersion  *string  `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck  bool     `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory. Its pages are checked, but its content cannot be verified." default:"false"`
+	Consume        bool     `play:"consume" doc:"Let the snapshot itself become the database, which saves writing a copy. The file is then gone. This only applies to a copy that the run can send again: a plain file with the run's ID in its name, which etcd_snapshot_save has not written, on the file system of data_dir." default:"false"`
 	Owner          *string  `play:"owner,nosecret" doc:"The owner of the data directory." default:"cluster.user"`
 	Group          *string  `play:"group,nosecret" doc:"Its group." default:"cluster.group"`
 }
@@ -66,10 +69,11 @@ type restoreState struct {
 	Target   pathState `json:"target"`
 	Parent   pathState `json:"parent"`
 	Staging  pathState `json:"staging"`
-	Build    pathState `json:"build"`         // of a directory that only member is taken from
-	Log      *logState `json:"log,omitempty"` // of a log that is not in the data directory
-	Done     bool      `json:"done"`          // the data directory is complete
-	Staged   bool      `json:"staged"`        // the temporary directory is complete
+	Build    pathState `json:"build"`              // of a directory that only member is taken from
+	Log      *logState `json:"log,omitempty"`      // of a log that is not in the data directory
+	Done     bool      `json:"done"`               // the data directory is complete
+	Staged   bool      `json:"staged"`             // the temporary directory is complete
+	Consumed bool      `json:"consumed,omitempty"` // the snapshot has become the database; Snapshot.Size and Sum are the marker's
 	Revision int64     `json:"revision"`
 	Free     uint64    `json:"free"`  // bytes, on the target's file system
 	Used     []string  `json:"used"`  // data directories that another run has restored with the same token
@@ -147,6 +151,11 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 	if s.Log, err = a.observeLog(ctx, l); err != nil {
 		return s, err
 	}
+	if a.consumes(l.Cluster) && !s.Snapshot.Exists {
+		if err := s.recallConsumed(ctx, l, a); err != nil {
+			return s, err
+		}
+	}
 	want := a.expectedMarker(l.RunID, s)
 	for _, at := range []struct {
 		in   pathState
@@ -166,6 +175,31 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 	}
 	s.Used, err = dirsWithToken(ctx, l, a)
 	return s, err
+}
+
+// consumes reports whether the snapshot may become the database. Where only member is replaced, the data directory
+// is usually on another file system.
+func (a restoreArgs) consumes(c engine.Cluster) bool { return a.Consume && !a.memberOnly(c) }
+
+// recallConsumed takes what the snapshot was from the marker of an attempt that has consumed it, if there is one.
+func (s *restoreState) recallConsumed(ctx context.Context, l engine.Look, a restoreArgs) error {
+	staging := a.stagingDir(l.RunID)
+	// In the order of their renaming, so that none is missed while an earlier attempt still runs.
+	for _, file := range []string{path.Join(staging, pendingMarkerName), path.Join(staging, MarkerName), path.Join(a.DataDir, MarkerName)} {
+		text, err := l.Host.ReadFile(ctx, file)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		var m Marker
+		if json.Unmarshal(text, &m) == nil && m.Run == l.RunID && m.Snapshot == a.Snapshot {
+			s.Consumed, s.Snapshot.Size, s.Sum = true, m.Size, m.Sum
+			return nil
+		}
+	}
+	return nil
 }
 
 func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Planned, restoreResults) {
@@ -215,7 +249,7 @@ func guardRestore(_ string, a restoreArgs, s restoreState, _ *world.World) (v wo
 		return v
 	}
 	v.Checks = append(v.Checks,
-		plans.Check("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
+		plans.Check("snapshot-is-file", s.Consumed || (s.Snapshot.Exists && s.Snapshot.Mode.IsRegular()),
 			"correct the path in snapshot", "%q %s", a.Snapshot, s.Snapshot.Describe()),
 		plans.Check("target-is-free", !s.Target.Exists,
 			"choose another name, for example one with ${run.id}; existing data is never overwritten",
@@ -256,20 +290,7 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		if s.Staging.Exists && !s.Staging.Mode.IsDir() {
 			return r, engine.Definite(fmt.Errorf("cannot create the data directory: %s %s", staging, s.Staging.Describe()))
 		}
-		var left []string
-		if s.Staging.Exists {
-			left = append(left, staging)
-		}
-		if s.Build.Exists {
-			left = append(left, a.buildDir(h.Cluster, h.RunID))
-		}
-		if s.Log != nil && s.Log.Staging.Exists {
-			left = append(left, stagingLog)
-		}
-		if err := removeLeft(ctx, h, left...); err != nil {
-			return r, err
-		}
-		made, err := makeDataDir(ctx, h, a, want, staging)
+		made, err := makeDataDir(ctx, h, a, s)
 		if err != nil {
 			return r, err
 		}
@@ -287,13 +308,34 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 	return r, a.finish(ctx, h, staging, a.DataDir)
 }
 
-// makeDataDir creates the data directory at staging, with its marker.
-func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker, staging string) (Marker, error) {
+// listLeft returns the temporary paths that an earlier attempt has left.
+func (a restoreArgs) listLeft(l engine.Look, s restoreState) (left []string) {
+	if s.Staging.Exists {
+		left = append(left, a.stagingDir(l.RunID))
+	}
+	if s.Build.Exists {
+		left = append(left, a.buildDir(l.Cluster, l.RunID))
+	}
+	if s.Log != nil && s.Log.Staging.Exists {
+		left = append(left, a.stagingLog(l.Cluster, l.RunID))
+	}
+	return left
+}
+
+// makeDataDir creates the data directory under its temporary name, with its marker.
+func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreState) (Marker, error) {
+	want, staging := a.expectedMarker(h.RunID, s), a.stagingDir(h.RunID)
 	t, err := onhost.Find(ctx, h.Host)
 	if err != nil {
 		return Marker{}, engine.Definite(err)
 	}
-	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !a.memberOnly(h.Cluster)
+	consumes := a.consumes(h.Cluster) && t.Fits() == nil
+	if !consumes { // else what is left may be the only copy on the host, which the verb continues with
+		if err := removeLeft(ctx, h, a.listLeft(h.Look, s)...); err != nil {
+			return Marker{}, err
+		}
+	}
+	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !a.memberOnly(h.Cluster) && !consumes
 	if !own {
 		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 			return Marker{}, engine.Definite(err)
@@ -311,6 +353,10 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker
 		q.MemberTo = staging
 	}
 	var made Marker
+	if consumes {
+		err := t.Do(ctx, h.Host, h.Progress, "snapshot-consume", q, &made)
+		return made, definiteIfAnswered(asDamaged(a.Snapshot, err))
+	}
 	if own {
 		made, err = restoreWithEtcdutl(ctx, h, q)
 	} else {
@@ -378,6 +424,9 @@ func advanceRestore(host, _ string, a restoreArgs, r restoreResults, w *world.Wo
 	}
 	if r.WALDir != "" {
 		h.MarkUnknown(r.WALDir)
+	}
+	if a.Consume && a.Snapshot != "" {
+		h.MarkUnknown(a.Snapshot)
 	}
 }
 

@@ -132,17 +132,22 @@ func verifyChecksum(ctx context.Context, root onhost.Root, q restoreRequest) err
 
 // unpackSnapshot creates the data directory, without verifying the checksum.
 func unpackSnapshot(ctx context.Context, root onhost.Root, q restoreRequest) (done struct{}, err error) {
-	m := q.Marker
 	f, err := q.open(ctx, root)
 	if err != nil {
 		return done, err
 	}
 	defer f.Close()
-	return done, restoreFile(f, etcdutl.RestoreConfig{
+	return done, restoreFile(f, q.configure(root))
+}
+
+// configure returns the request as etcd's restore takes it.
+func (q restoreRequest) configure(root onhost.Root) etcdutl.RestoreConfig {
+	m := q.Marker
+	return etcdutl.RestoreConfig{
 		Name: m.Name, OutputDataDir: root.Path(q.Staging), OutputWALDir: root.Path(q.log()), PeerURLs: m.PeerURLs,
 		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, SkipHashCheck: true,
 		RevisionBump: uint64(m.RevisionBump), MarkCompacted: m.RevisionBump > 0,
-	})
+	}
 }
 
 // restoreFile creates a data directory from the snapshot, as etcdutl does.

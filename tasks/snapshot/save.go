@@ -24,6 +24,7 @@ func Save() *engine.Type {
 	return engine.Define(engine.Spec[saveArgs, saveState, saveResults]{
 		Name: "etcd_snapshot_save",
 		Doc: "Saves a snapshot of one member to a file: on the host in on, or on the machine that etcdplay runs on. " +
+			"On its way to this machine over a far or slow link, a large snapshot is compressed on the member's host. " +
 			"The file gets its name only when it is complete and on disk, and its checksum and every page are verified. " +
 			"PATH.json next to it describes its contents and the member. Nothing is overwritten. A snapshot has all data of etcd, " +
 			"including secrets, so both files have mode 0600.",
@@ -214,7 +215,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 		return s.results(a), nil
 	}
 	save := func(ctx context.Context, q saveRequest) (Record, error) {
-		q.LineTrial = lineTrial
+		q.LineTrial, q.Relay = lineTrial, relayThroughHost(h.Look, q.Source.Endpoint)
 		r, err := saveSnapshot(ctx, "", q, h.Dial, h.Progress, readPagesApart)
 		return r, engine.Definite(err) // the incomplete file was removed
 	}

@@ -52,7 +52,7 @@ func TestRestoreGoesOn(t *testing.T) {
 			}
 		}, engine.Partial},
 		"before it got its name": {func(t *testing.T, h engine.Hands, a restoreArgs, s restoreState) {
-			if _, err := makeDataDir(t.Context(), h, a, a.expectedMarker(run, s), a.stagingDir(run)); err != nil {
+			if _, err := makeDataDir(t.Context(), h, a, s); err != nil {
 				t.Fatal(err)
 			}
 		}, engine.Partial},

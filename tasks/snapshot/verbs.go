@@ -16,9 +16,11 @@ import (
 func Verbs() []onhost.Verb {
 	return []onhost.Verb{
 		onhost.Define("snapshot-save", saveOnHost),
+		onhost.Define("snapshot-relay", relayOnHost),
 		onhost.Define("snapshot-pages", readPagesOnHost),
 		onhost.Define("snapshot-status", statusOf),
 		onhost.Define("snapshot-restore", restoreOnHost),
+		onhost.Define("snapshot-consume", consumeOnHost),
 		onhost.Define("snapshot-unpack", unpackSnapshot),
 		onhost.Define(rebuild.Verb, rebuild.Build),
 		onhost.Define("snapshot-trial", tryOnHost),
@@ -32,22 +34,24 @@ func Verbs() []onhost.Verb {
 	}
 }
 
-// saveOnHost saves a snapshot on the host that this process runs on. If the endpoint is one
-// of the host's own addresses, it also tries loopback, where the member may listen.
+// saveOnHost saves a snapshot on the host that this process runs on.
 func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (Record, error) {
 	if err := q.Source.readFiles(root); err != nil {
 		return Record{}, err
 	}
-	return saveSnapshot(ctx, root, q, func(ctx context.Context, addr string) (net.Conn, error) {
-		var d net.Dialer
-		conn, err := d.DialContext(ctx, "tcp", addr)
-		if host, port, serr := net.SplitHostPort(addr); err != nil && serr == nil && isOwnAddress(host) {
-			if conn, lerr := d.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", port)); lerr == nil {
-				return conn, nil
-			}
+	return saveSnapshot(ctx, root, q, dialFromHost, func(int64, int64) {}, readPages)
+}
+
+// dialFromHost also tries loopback for one of the host's own addresses, since the member may listen only there.
+func dialFromHost(ctx context.Context, addr string) (net.Conn, error) {
+	var d net.Dialer
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if host, port, serr := net.SplitHostPort(addr); err != nil && serr == nil && isOwnAddress(host) {
+		if conn, lerr := d.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", port)); lerr == nil {
+			return conn, nil
 		}
-		return conn, err
-	}, func(int64, int64) {}, readPages)
+	}
+	return conn, err
 }
 
 // readPages reads all pages of a database. A member whose own database is damaged sends a
