@@ -30,6 +30,7 @@ variable "at" {
 
 include "recovery/options" {}
 include "restore-v3/revision" {}
+include "restore-v3/test" {}
 
 locals {
   # Some hosts are restored from the snapshot, and the others join afterwards.
@@ -86,15 +87,17 @@ phase "prepare" {
 
   # Start a real etcd with the snapshot, on loopback only and with its own token, before anything depends on it.
   task "etcd_snapshot_trial" "trial" {
+    when            = local.tests
     on              = local.restored[0]
     path            = local.file
     server_version  = local.server
     skip_hash_check = var.snapshot_from_data_dir
   }
 
-  # 4. etcdctl snapshot restore
+  # 4. etcdctl snapshot restore. The copy that was sent becomes the database, unless a site's task may still need it.
   task "etcd_snapshot_restore" "restore" {
     snapshot              = local.file
+    consume               = task.send[target.name].status == "ok" && !run.extended
     data_dir              = local.inside[target.name] ? local.new_data_inside : local.new_data
     wal_dir               = local.wal_dirs[target.name]
     name                  = target.member.name
@@ -109,7 +112,7 @@ phase "prepare" {
     timeout               = "2h"
   }
 
-  # The copies are no longer needed after the restore. The original snapshot stays where it is.
+  # Copies that are left are no longer needed. The original snapshot stays where it is.
   task "remove" "sent" {
     when = target.name != local.source || !local.saves
     path = local.file

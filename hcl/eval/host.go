@@ -89,11 +89,12 @@ var (
 
 	// RunType is the type of the name run.
 	RunType = cty.Object(map[string]cty.Type{
-		"id":         cty.String,
-		"started_at": cty.String,
-		"user":       cty.String,
-		"rehearsal":  cty.Bool,
-		"extended":   cty.Bool,
+		"id":           cty.String,
+		"started_at":   cty.String,
+		"user":         cty.String,
+		"rehearsal":    cty.Bool,
+		"extended":     cty.Bool,
+		"is_extension": cty.Bool,
 	})
 
 	// ErrorType is the type of the name error in a rescue block.

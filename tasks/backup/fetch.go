@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -50,6 +51,8 @@ type fetchResults struct {
 	SHA256   string `play:"sha256" doc:"The SHA-256 of the snapshot."`
 	Revision int64  `play:"revision" doc:"The last revision in the snapshot."`
 	Taken    string `play:"taken" doc:"When the snapshot was taken, in UTC, such as 2026-12-24T02:15:00Z. With at, it is when the last revision was recorded."`
+
+	TestedWith string `play:"tested_with" doc:"The minor version of the etcd that the backup's record shows a test restore of this snapshot with, such as 3.6; empty if it shows none, and with at."`
 
 	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version. With at, also that a time is uncertain, or that another history was passed over."`
 }
@@ -254,8 +257,16 @@ func reportFetch(_ fetchArgs, f fetched) fetchResults {
 	b := f.asSnapshot()
 	return fetchResults{
 		Path: f.Path, Place: b.Place, Name: b.Name, SHA256: b.Snapshot.SHA256, Revision: b.Revision,
-		Taken: b.Taken.UTC().Format(time.RFC3339), Doubts: append([]string{}, f.Doubts...),
+		Taken: b.Taken.UTC().Format(time.RFC3339), Doubts: append([]string{}, f.Doubts...), TestedWith: f.findTestedRelease(),
 	}
+}
+
+// findTestedRelease returns the minor version of the etcd that has run with the snapshot at Path; "" if none has.
+func (f fetched) findTestedRelease() string {
+	if f.Trial == nil || f.Built != nil {
+		return ""
+	}
+	return strings.TrimSuffix(world.Release(f.Trial.Etcd), ".0")
 }
 
 func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetchResults) {

@@ -19,7 +19,7 @@ func (c *cluster) measureRestore(ctx context.Context, s setup) ([]job, error) {
 		return nil, err
 	}
 	t.Title = "restore " + s.describeSnapshot()
-	return c.runAll(ctx, s, t.over(near, s.rounds(2)), t.over(slow, s.rounds(1)))
+	return c.runAll(ctx, s, t.over(near, s.rounds(3)), t.over(slow, s.rounds(3)))
 }
 
 func (c *cluster) measureRandom(ctx context.Context, s setup) ([]job, error) {
@@ -139,5 +139,5 @@ func (c *cluster) measureSave(ctx context.Context, s setup) ([]job, error) {
 		},
 		Watch: s.watchMemory,
 	}
-	return c.runAll(ctx, s, t.over(near, s.rounds(1)), t.over(slow, s.rounds(1)))
+	return c.runAll(ctx, s, t.over(near, s.rounds(1)), t.over(slow, s.rounds(3)))
 }

@@ -32,7 +32,7 @@ locals {
 
   lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
   warnings = compact([
-    local.advice, local.space, local.clients, local.open, trimspace(local.login),
+    local.test_note, local.advice, local.space, local.clients, local.open, trimspace(local.login),
     "etcd will be stopped on ${join(", ", local.reachable[*].name)}.", local.plain, local.lost_hosts_warning,
   ])
 }
