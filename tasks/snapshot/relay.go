@@ -63,7 +63,12 @@ func findHostOf(c engine.Cluster, endpoint string) string {
 
 // relayThroughHost returns the way to the snapshot of the member at an endpoint through a relay on its host.
 func relayThroughHost(l engine.Look, endpoint string) openSnapshot {
-	return func(ctx context.Context) (snapshotStream, error) {
+	return func(ctx context.Context) (_ snapshotStream, err error) {
+		defer func() {
+			if err != nil {
+				l.Say("cannot compress the snapshot on the member's host (%v); asking the member directly", err)
+			}
+		}()
 		host, err := connectForRelay(ctx, l, endpoint)
 		if err != nil {
 			return nil, err
