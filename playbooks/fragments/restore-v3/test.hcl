@@ -11,7 +11,7 @@ locals {
     var.at != null ? "it is built from segments" :
     !coalesce(local.offered.hashed, true) ? "it has no checksum" : ""
   )
-  is_serving = task.before.quorum || length(task.before.serving) > 0
+  is_serving = task.before.quorum || length(concat(task.before.serving, task.before.other_ids)) > 0
   tests      = local.always_tested != "" || (local.is_serving && !local.was_tested)
 
   test_note = (
