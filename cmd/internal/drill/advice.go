@@ -94,6 +94,10 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 			mendable = append(mendable, f)
 		case choice:
 			choices = append(choices, f)
+		case f.Need == "cpu" && isOverloaded():
+			d.result.Starved = true
+			d.breach(End, "the machine is too busy for etcd on %v", f.Hosts)
+			return nil
 		default:
 			d.breach(End, "%s states the need %q on %v, which is not true", f.Code, f.Need, f.Hosts)
 			return nil

@@ -89,6 +89,7 @@ type Result struct {
 	Needs    []string // what a person had to do
 	Typed    []string // the typed confirmations
 	LostKeys int      // with or without a confirmation
+	Starved  bool     // the rule End was broken because this machine was too busy for etcd
 }
 
 // Broke reports whether the rule did not hold.

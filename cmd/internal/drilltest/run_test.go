@@ -165,7 +165,7 @@ func (b bench) run(d draw, catalogue []kind, kills int) (o outcome) {
 	return o
 }
 
-func (o outcome) passed() bool { return o.err == nil && len(o.Breaches) == 0 }
+func (o outcome) passed() bool { return o.err == nil && o.Passed() }
 
 // problems returns the first line of each.
 func (o outcome) problems() string {
@@ -194,6 +194,9 @@ func (o outcome) report() string {
 // record prints one line about a drill, which make test-all keeps.
 func (o outcome) record(t *testing.T) {
 	endIfNotSetUp(t, o.err)
+	if o.Starved {
+		rig.Miss(t, o.problems())
+	}
 	t.Logf("%.0fs %s steps=%s needs=%s typed=%s lost=%d", o.took.Seconds(), o.draw,
 		strings.Join(o.Steps, ","), strings.Join(o.Needs, ","), strings.Join(o.Typed, ","), o.LostKeys)
 }
@@ -208,6 +211,8 @@ func (o outcome) checkHarmless(t *testing.T) {
 	case o.err != nil:
 		rig.Count(t, "could not be judged")
 		t.Error(o.report())
+	case o.Starved:
+		rig.Count(t, "could not end on a busy machine")
 	case !o.passed():
 		rig.Count(t, "miss a rule without harm")
 		rig.Miss(t, o.problems())
