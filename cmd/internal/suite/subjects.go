@@ -57,7 +57,7 @@ var groups = []group{
 
 	{subject: "mutants", pkg: "mutanttest", weight: beside, limit: 2 * time.Hour},
 	{subject: "fuzz", target: "fuzz", weight: beside},
-	{subject: "editor", pkg: "lsp", tests: "TestAllPrefixes", weight: beside, limit: time.Hour},
+	{subject: "editor", pkg: "lsp", tests: "TestAllPrefixes/", list: variants(6), weight: beside, limit: time.Hour},
 	{subject: "editor", pkg: "hcl", tests: "TestEveryLineOfACopy", weight: beside},
 	{subject: "release", target: "build-macos", weight: beside},
 	{subject: "release", pkg: "dist", weight: beside, limit: 2 * time.Hour, tools: []string{"nfpm"}},

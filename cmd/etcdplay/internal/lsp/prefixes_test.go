@@ -22,11 +22,11 @@ func TestSomePrefixes(t *testing.T) {
 // TestAllPrefixes types each shipped file, byte by byte. Each length costs a whole check, so it leaves out those
 // that only make a word or an indentation longer.
 func TestAllPrefixes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("checks every prefix of every shipped file")
-	}
 	for _, name := range listSources() {
-		t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
+		t.Run("file="+strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
+			if testing.Short() {
+				t.Skip("checks the file at thousands of lengths")
+			}
 			t.Parallel()
 			tryPrefixes(t, name, 0, 1)
 		})
