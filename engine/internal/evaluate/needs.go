@@ -26,7 +26,7 @@ func ListHosts(p *engine.Program, id engine.Identity) Hosts {
 
 func (f *Hosts) addProgram(p *engine.Program, s *engine.Scope) {
 	for _, ph := range p.Phases {
-		if !runsForCertain(ph.When, s) {
+		if !RunsForCertain(ph.When, s) {
 			continue
 		}
 		for _, t := range ph.Tasks {
@@ -38,7 +38,7 @@ func (f *Hosts) addProgram(p *engine.Program, s *engine.Scope) {
 func (f *Hosts) addTask(p *engine.Program, t *engine.Task, s *engine.Scope) {
 	readsUnits := slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.UnitName })
 	if !needsNoTask(t) {
-		f.UnitsLater = f.UnitsLater || readsUnits && !needsNoResults(t.OnEach) && t.Become == nil && runsForCertain(t.When, s)
+		f.UnitsLater = f.UnitsLater || readsUnits && !needsNoResults(t.OnEach) && t.Become == nil && RunsForCertain(t.When, s)
 		return
 	}
 	rs, known, ds := LoopRounds(t, "", s)
@@ -47,7 +47,7 @@ func (f *Hosts) addTask(p *engine.Program, t *engine.Task, s *engine.Scope) {
 	}
 	for _, r := range rs {
 		host, in, known, ds := TargetHost(t, r.Scope)
-		if !known || ds.HasErrors() || !runsForCertain(t.When, in) {
+		if !known || ds.HasErrors() || !RunsForCertain(t.When, in) {
 			continue
 		}
 		if t.Type.Role == engine.Calls {
@@ -85,8 +85,8 @@ func needsNoTask(t *engine.Task) bool {
 // needsNoResults reports whether e needs no task's result.
 func needsNoResults(e engine.Expr) bool { return e == nil || len(e.Tasks()) == 0 }
 
-// runsForCertain reports whether the condition holds for certain.
-func runsForCertain(when engine.Expr, s *engine.Scope) bool {
+// RunsForCertain reports whether the condition holds for certain.
+func RunsForCertain(when engine.Expr, s *engine.Scope) bool {
 	if when == nil {
 		return true
 	}
@@ -123,7 +123,7 @@ func ExprRefersTo(e engine.Expr, name string) bool {
 // LeadingReads returns the tasks that read, up to the first task that changes something, waits or takes long.
 func LeadingReads(p *engine.Program, s *engine.Scope) (first []*engine.Task) {
 	for _, ph := range p.Phases {
-		if !runsForCertain(ph.When, s) {
+		if !RunsForCertain(ph.When, s) {
 			break
 		}
 		for _, t := range ph.Tasks {

@@ -11,27 +11,25 @@ import (
 // prepareReads calls Prepare for the tasks that run on this machine whatever the tasks before them find, so that their
 // work overlaps with that of the others. stop ends those that still work.
 func (m *planner) prepareReads(ctx context.Context, p *engine.Program) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var preparing sync.WaitGroup
 	s := evaluate.NewScope(m.env.Identity)
+	tasks := listPreparing(p, s)
+	if m.resumed != nil || len(tasks) == 0 {
+		return func() {}
+	}
 	for _, ph := range p.Phases {
 		for _, t := range ph.Tasks {
 			s.Tasks[t.Name] = evaluate.UnknownTaskResults(t)
 		}
 	}
-	for _, ph := range p.Phases {
-		for _, t := range ph.Tasks {
-			isLocal := t.On == nil && !t.Looping()
-			if m.resumed != nil || !t.Type.Prepares() || !isLocal || !isTrue(ph.When, s) || !isTrue(t.When, s) {
-				continue
-			}
-			args, ds := t.Args.Bind(s)
-			if ds.HasErrors() || m.env.Containment.WhyLeftOut(p, t.Type, "", args) != "" {
-				continue // the plan reports that at its turn
-			}
-			plain, _ := args.UnmarkDeep()
-			preparing.Go(func() { t.Type.Prepare(ctx, m.env.NewLook(p, nil), plain) })
+	ctx, cancel := context.WithCancel(ctx)
+	var preparing sync.WaitGroup
+	for _, t := range tasks {
+		args, ds := t.Args.Bind(s)
+		if ds.HasErrors() || m.env.Containment.WhyLeftOut(p, t.Type, "", args) != "" {
+			continue // the plan reports that at its turn
 		}
+		plain, _ := args.UnmarkDeep()
+		preparing.Go(func() { t.Type.Prepare(ctx, m.env.NewLook(p, nil), plain) })
 	}
 	return func() {
 		cancel()
@@ -39,12 +37,18 @@ func (m *planner) prepareReads(ctx context.Context, p *engine.Program) (stop fun
 	}
 }
 
-// isTrue reports whether a condition is absent, or known to hold.
-func isTrue(when engine.Expr, s *engine.Scope) bool {
-	if when == nil {
-		return true
+// listPreparing returns the tasks that have a Prepare, and run on this machine for certain.
+func listPreparing(p *engine.Program, s *engine.Scope) (tasks []*engine.Task) {
+	for _, ph := range p.Phases {
+		for _, t := range ph.Tasks {
+			isLocal := t.On == nil && !t.Looping()
+			if !t.Type.Prepares() || !isLocal {
+				continue
+			}
+			if evaluate.RunsForCertain(ph.When, s) && evaluate.RunsForCertain(t.When, s) {
+				tasks = append(tasks, t)
+			}
+		}
 	}
-	v, ds := when.Eval(s)
-	holds, known := evaluate.Bool(v)
-	return !ds.HasErrors() && known && holds
+	return tasks
 }
