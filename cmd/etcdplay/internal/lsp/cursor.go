@@ -246,7 +246,10 @@ func findWord(src []byte, at int) (start, end int) {
 	isInWord := func(i int) bool {
 		b := src[i]
 		isNamespace := b == ':' && (bytes.HasPrefix(src[i:], []byte("::")) || bytes.HasSuffix(src[:i+1], []byte("::")))
-		return isNamespace || b == '_' || b == '-' || ('a' <= b && b <= 'z') || ('A' <= b && b <= 'Z') || ('0' <= b && b <= '9')
+		isLetter := ('a' <= b && b <= 'z') || ('A' <= b && b <= 'Z')
+		isDigit := '0' <= b && b <= '9'
+		isJoiner := b == '_' || b == '-'
+		return isLetter || isDigit || isJoiner || isNamespace
 	}
 	for start = at; start > 0 && isInWord(start-1); {
 		start--

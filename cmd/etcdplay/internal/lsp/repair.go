@@ -63,7 +63,8 @@ func repair(src []byte, known verdicts) repaired {
 		return repaired{src: src}
 	}
 	r := newRepairer(src, known, false)
-	if r.readLines(); len(r.open) > 0 { // only the indentation says which block lacks its brace
+	r.readLines()
+	if len(r.open) > 0 { // only the indentation says which block lacks its brace
 		r = newRepairer(src, known, true)
 		r.readLines()
 	}
