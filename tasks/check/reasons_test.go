@@ -62,6 +62,33 @@ func TestProofOfLostQuorum(t *testing.T) {
 	}
 }
 
+// TestUndecidedQuorumMayPass has two damaged members, of which b is not proved to be down, and an intact member a
+// that serves no read.
+func TestUndecidedQuorumMayPass(t *testing.T) {
+	for name, c := range map[string]struct {
+		leaderOfA string
+		bRestarts bool
+		mayPass   bool
+	}{
+		"a has not yet noticed that the quorum is lost": {leaderOfA: "1", mayPass: true},
+		"b was read between a start and its failure":    {bRestarts: true, mayPass: true},
+		"both hang": {},
+	} {
+		f := withData(3)
+		damage(f.fail(1))
+		damage(f.fail(2))
+		f.examine(0)
+		a := &f.Cluster.Members[0]
+		a.Health, a.Standing, a.Leader = world.Unhealthy, world.MayServe, c.leaderOfA
+		f.Hosts[1].Loops = c.bRestarts
+		f.Hosts[1].Activity = &world.HostEvidence{Host: "b", Looked: true, Running: true, Failing: c.bRestarts, Answers: "b:2380"}
+		got := judge(f.Facts).Faults()[0]
+		if len(got.Remedies) == 0 || !got.Remedies[0].Waits || got.Passing != c.mayPass {
+			t.Errorf("%s: got %+v, want a blocked recovery, and Passing %t", name, got, c.mayPass)
+		}
+	}
+}
+
 // TestRemovedByOpenRun has a voter c that a run has stopped. Without c, too few voters have data.
 func TestRemovedByOpenRun(t *testing.T) {
 	for voters, want := range map[int]string{2: "run", 3: "resume"} {

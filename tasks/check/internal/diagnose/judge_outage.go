@@ -217,5 +217,14 @@ func (j *judge) adviseProof(f *Finding) {
 	default:
 		hosts := lists.Map(judgement.Undecided, func(v world.Voter) string { return v.Host })
 		f.require(NeedHost, lists.Without(hosts, "")...)
+		f.Passing = j.mayQuorumBecomeClear(hosts)
 	}
+}
+
+// mayQuorumBecomeClear reports whether the next check may decide about the voters on these hosts. A member still names
+// its leader for a moment after the quorum is lost, and an etcd that fails at each start listens for a moment before that.
+func (j *judge) mayQuorumBecomeClear(undecided []string) bool {
+	namesLeader := func(m world.Member) bool { return m.Leader != "" && slices.Contains(undecided, m.Host) }
+	listensBriefly := func(h *facts.Host) bool { return h.Loops && h.ActivityOrState().Answers != "" }
+	return slices.ContainsFunc(j.members, namesLeader) || j.anyHost(listensBriefly)
 }
