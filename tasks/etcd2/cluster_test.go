@@ -126,14 +126,16 @@ func (c *cluster) hold(typ *engine.Type, on int, already bool, given map[string]
 	enginetest.Run(c.t, typ, k)
 }
 
-// members is the list as host 0 remembers it.
+// members is the list of host 0. While there is a quorum, it has each change that another member has confirmed.
 func (c *cluster) members() string {
 	c.t.Helper()
 	acc, err := newAccess(c.look(), Reach{})
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	s := acc.askForMembers(c.t.Context(), c.box.Hosts()[0].ClientURL())
+	ctx, cancel := context.WithTimeout(c.t.Context(), readTimeout)
+	defer cancel()
+	s := acc.askEndpoint(ctx, c.box.Hosts()[0].ClientURL())
 	if s.err != nil {
 		return s.err.Error()
 	}
