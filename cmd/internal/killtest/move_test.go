@@ -1,6 +1,7 @@
 package killtest
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -227,9 +228,29 @@ func (m *move) arrive() {
 	}
 	m.listMembers(m.to)
 	m.rebootAll()
-	code, out := m.etcdplay(nil, "check", "-i", m.box.Inventory())
-	if isOld := strings.Contains(out, "It gets no more"); code > 1 || code == 1 && !isOld || strings.Contains(out, m.from[0]) {
-		m.t.Fatalf("after a reboot, check ends with %d:\n%s", code, out)
-	}
+	m.requireNoFault()
 	m.turn()
+}
+
+// requireNoFault holds that check knows nothing of the old hosts, and warns of nothing but the release of etcd.
+func (m *move) requireNoFault() {
+	m.t.Helper()
+	code, out := m.etcdplay(nil, "check", "--json", "-i", m.box.Inventory())
+	var faults []string
+	for line := range strings.Lines(out) {
+		var record struct {
+			Type string
+			Data struct{ Code, Level string }
+		}
+		if err := json.Unmarshal([]byte(line), &record); err != nil {
+			m.t.Fatal(err, line)
+		}
+		isWarning := record.Type == "finding" && record.Data.Level != "note"
+		if isWarning && !strings.HasPrefix(record.Data.Code, "version-") {
+			faults = append(faults, record.Data.Code)
+		}
+	}
+	if code > 1 || faults != nil || strings.Contains(out, m.from[0]) {
+		m.t.Fatalf("after a reboot, check ends with %d and finds %v:\n%s", code, faults, out)
+	}
 }
