@@ -72,7 +72,7 @@ var securedClusters = map[string]secured{
 			{"configure", []string{"--var", `set={"max-txn-ops"="256"}`}, ""},
 			{"configure-member", []string{"--var", "member=demo-etcd-2", "--var", `set={"max-txn-ops"="256"}`}, ""},
 			{"defrag", []string{"--var", "min_free=0"}, ""},
-			{"restore-keys", []string{"--var", "prefix=/"}, ""},
+			{"restore-keys", []string{"--var", "prefix=/"}, "No key matches /"},
 			{"free-space", nil, ""},
 			{"move-leader", nil, ""},
 			{"enable-auth", nil, ""},
