@@ -41,6 +41,8 @@ func TestProof(t *testing.T) {
 		"a hardened unit":     {facts.Host{Confined: "it is read-only"}, always, "it is read-only"},
 		"another wal-dir":     {facts.Host{OtherWALs: []string{"/var/lib/etcd/member/wal"}}, always, "/var/lib/etcd/member/wal"},
 		"a copy":              {facts.Host{OtherWALs: []string{"/srv/old/wal"}}, together, "/srv/old/wal"},
+		"moved data":          {facts.Host{IsMoved: true, MovedTo: "/ssd/etcd"}, always, "/ssd/etcd"},
+		"an empty marker":     {facts.Host{IsMoved: true}, always, "move-data"},
 		"a busy host":         {facts.Host{CutShort: true}, always, "in time"},
 		"a broken wrapper":    {facts.Host{BrokenCommand: "/bin/wrapper"}, always, "/bin/wrapper"},
 		"a stray log":         {facts.Host{StrayWALFiles: []string{"/w/1-1.wal"}}, always, "/w/1-1.wal"},
@@ -268,6 +270,7 @@ func TestJudgeUnownedDown(t *testing.T) {
 func setProbed(h *facts.Host, found facts.Host) {
 	h.Unmounted, h.LacksInodes, h.IdleDisks = found.Unmounted, found.LacksInodes, found.IdleDisks
 	h.OtherWALs, h.StrayWALFiles, h.Setup = found.OtherWALs, found.StrayWALFiles, found.Setup
+	h.IsMoved, h.MovedTo = found.IsMoved, found.MovedTo
 	h.Confined, h.BrokenCommand, h.CutShort = found.Confined, found.BrokenCommand, found.CutShort
 }
 

@@ -23,12 +23,6 @@ func Types() []*engine.Type { return []*engine.Type{Prepare(), Move()} }
 
 func memberIn(dir string) string { return path.Join(dir, "member") }
 
-// markerText is for the person who finds out why etcd does not start in a directory. dir has the data.
-func markerText(dir, run string) string {
-	return fmt.Sprintf("The data of this etcd member is in %s. Set data-dir to that directory.\n"+
-		"Run %s of etcdplay wrote this file, so that etcd cannot start here without its data.\n", dir, run)
-}
-
 // isWithin reports whether p is dir or is below it.
 func isWithin(p, dir string) bool {
 	return p == dir || strings.HasPrefix(p, strings.TrimSuffix(dir, "/")+"/")

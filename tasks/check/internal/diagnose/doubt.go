@@ -59,6 +59,8 @@ func (j *judge) findDoubt(h *facts.Host, isSuspicious bool) *Obstacle {
 		return newObstacle(h, DiskUnmounted, NeedDisk)
 	case h.Displaced:
 		return newObstacle(h, DataDisplaced, NeedDisk)
+	case h.IsMoved:
+		return newObstacle(h, DataMoved, NeedSettings)
 	case len(otherWALs) > 0:
 		return newObstacle(h, WALElsewhere, NeedSettings, otherWALs...)
 	case len(h.StrayWALFiles) > 0:

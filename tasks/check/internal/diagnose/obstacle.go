@@ -56,6 +56,7 @@ const (
 
 	// These allow a start, but no step that gives up data; see findDoubt.
 	DataDisplaced
+	DataMoved
 	WALElsewhere
 	StrayWALFiles
 	IdleDisks

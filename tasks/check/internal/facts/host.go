@@ -93,6 +93,8 @@ type Host struct {
 	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
 	Trial         datatrial.Result   // see NeedsTrial
 	Journal       Journal
+	IsMoved       bool     // the data directory has the marker of move-data instead of the data
+	MovedTo       string   // the directory that this marker names; "" if it names none
 	OtherWALs     []string // directories with a WAL at which etcd does not look
 	StrayWALFiles []string // what etcd takes for WAL segments, and did not write
 	IdleDisks     []string // devices with a file system that nothing has mounted

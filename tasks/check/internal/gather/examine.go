@@ -129,6 +129,7 @@ func (h *hostReader) readClues(ctx context.Context, r conn.Reader, isDisconnecte
 	reading.Go(func() {
 		h.StrayWALFiles = p.FindStrayLogs(ctx)
 		h.ClosedFiles = p.ListClosedFiles(ctx)
+		h.IsMoved, h.MovedTo = p.ReadMoveMarker(ctx)
 	})
 	h.LacksInodes = p.LacksInodes(ctx)
 	h.IdleDisks = p.ListIdleDisks(ctx)

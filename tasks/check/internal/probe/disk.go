@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/movemarker"
 )
 
 // nearest begins a script. It sets $d to the folder $1, or to the nearest one above that exists.
@@ -72,6 +73,17 @@ func (h Host) FindOtherLogs(ctx context.Context) []string {
 	return slices.DeleteFunc(append(h.query(ctx, hiddenScript, h.LogDir()), h.query(ctx, logsScript, h.DataDir, h.LogDir())...), func(dir string) bool {
 		return setAside.MatchString(dir) || path.Ext(dir) == ".tmp" // of a start that has failed
 	})
+}
+
+// ReadMoveMarker reports whether the data directory has the file that move-data leaves in the place of the data.
+// to is the directory that the file names, if it names one.
+func (h Host) ReadMoveMarker(ctx context.Context) (isMoved bool, to string) {
+	const script = `file=$SANDBOX_ROOT$1/member; [ -f "$file" ] && echo moved && head -c 4096 "$file"`
+	lines := h.query(ctx, script, h.DataDir)
+	if len(lines) == 0 {
+		return false, ""
+	}
+	return true, movemarker.Parse(strings.Join(lines[1:], "\n"))
 }
 
 // straysScript prints what etcd takes for a part of the log in the folder $1, and has not written: what is no file,

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/movemarker"
 )
 
 // folder is a host whose files are below root, as in a sandbox.
@@ -79,6 +80,25 @@ func TestFindOtherLogs(t *testing.T) {
 		"var/lib/etcd.failed-54b40a57d371161"+log, "", "data/old.failed-2026"+log, "")
 	if got := h.FindOtherLogs(t.Context()); !slices.Equal(got, []string{"/data/old.failed-2026/member/wal"}) {
 		t.Errorf("got %v, want only that in /data", got)
+	}
+}
+
+func TestReadMoveMarker(t *testing.T) {
+	const marker = "var/lib/etcd/member"
+	for _, c := range []struct {
+		files   []string
+		isMoved bool
+		to      string
+	}{
+		{},
+		{files: []string{marker + "/snap/db", ""}},
+		{files: []string{marker, ""}, isMoved: true},
+		{[]string{marker, movemarker.Text("/ssd/etcd", "RUN")}, true, "/ssd/etcd"},
+		{[]string{marker, "The data of this etcd member is in /old disk/a.etcd. Set data-dir to that directory.\n"}, true, "/old disk/a.etcd"},
+	} {
+		if isMoved, to := newHost(t, c.files...).ReadMoveMarker(t.Context()); isMoved != c.isMoved || to != c.to {
+			t.Errorf("%q: got %t and %q, want %t and %q", c.files, isMoved, to, c.isMoved, c.to)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package wording
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -73,6 +74,9 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 	case diagnose.DataDisplaced:
 		return say("etcd has different data files open than its next start would find, and either set may be the right one",
 			"If the files that etcd has open are right, put them back. Otherwise stop etcd on all affected hosts, and check again.")
+	case diagnose.DataMoved:
+		return say(fmt.Sprintf("etcd looks for its data in %s, but move-data has left the data in %s", h.DataDir, cmp.Or(h.MovedTo, "another directory")),
+			"Set data-dir to the directory with the data, also in the inventory and in any tool that manages etcd's settings. Make sure that its disk is mounted.")
 	case diagnose.WALElsewhere:
 		return say(fmt.Sprintf("etcd looks for its WAL in %s, but there is a WAL in %s", h.WALDir, prose.List(o.Items)),
 			"If that WAL belongs to the member, stop etcd on that host. Then correct data-dir, wal-dir and the mounts, or move the data back.")
