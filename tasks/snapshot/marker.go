@@ -58,6 +58,7 @@ func (m Marker) sameRequest(o Marker) bool {
 
 // readMarker reads the marker of a data directory. ok is false if there is no valid one. If
 // only member was replaced, in a data directory that is a mount point, the marker is in there.
+// move-data puts it there too.
 func readMarker(ctx context.Context, r conn.Reader, dir string) (m Marker, ok bool, err error) {
 	inside := &conn.Glance{What: conn.ReadFile, Path: path.Join(dir, "member", MarkerName)}
 	beside := &conn.Glance{What: conn.ReadFile, Path: path.Join(dir, MarkerName)}

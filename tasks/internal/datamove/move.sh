@@ -50,6 +50,15 @@ commit() {
 	sync . ..
 }
 
+# include_record puts the record of a restore into the directory member, so that it stays with the data that it describes.
+# etcdplay reads it in both places, and prefers the inner one.
+include_record() {
+	enter "$from/member"
+	if [ -f ../RESTORED.json ] && ! [ -e RESTORED.json ]; then
+		mv -T ../RESTORED.json RESTORED.json
+	fi
+}
+
 # stage puts a verified copy of the data into the staging directory.
 stage() {
 	discard_staging "$to"
@@ -101,6 +110,7 @@ if [ -d "$from/member" ]; then
 		exec 8<"$from/member/snap/db"
 		flock -n 8 || fail "a running process has locked $from/member/snap/db"
 	fi
+	include_record
 	stage
 	enter "$from"
 	mv -T member "$aside"

@@ -147,3 +147,21 @@ func TestScriptWithoutNewDisk(t *testing.T) {
 		t.Errorf("got %v: %s, and the database %q, want a failure and no database", err, out, d.database("a"))
 	}
 }
+
+// TestRestoreRecordMovesAlong matters because check warns of a new cluster ID unless that record explains it.
+func TestRestoreRecordMovesAlong(t *testing.T) {
+	d := newDisks(t)
+	expectRecord := func(dir string) {
+		t.Helper()
+		if got, err := os.ReadFile(filepath.Join(d.root, dir, "member/RESTORED.json")); string(got) != "of this data" {
+			t.Errorf("in %s: got %q, %v, want the record of this data", dir, got, err)
+		}
+	}
+	d.write("a/RESTORED.json", "of this data")
+	d.finish("a", "b", "first")
+	expectRecord("b")
+
+	d.write("b/RESTORED.json", "of earlier data")
+	d.finish("b", "a", "first")
+	expectRecord("a")
+}
