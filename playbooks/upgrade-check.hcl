@@ -18,8 +18,8 @@ locals {
   traps = flatten([for name, r in task.check : [for p in r.problems : "${name}: ${p}"]])
 
   # A member replays its WAL from the last raft snapshot. At its first start, 3.5 treats members that were added there as
-  # removed, and 3.6 then shuts them down. At their first start, 3.6 refuses some old requests in the WAL, and 3.7 all
-  # that 3.5 and older write, including those of their last start.
+  # removed, and 3.6 then shuts them down. At their first start, 3.6 refuses some old requests in the WAL, and 3.7 before
+  # 3.7.4 all that 3.5 and older write, including those of their last start.
   old  = anytrue([for v in local.versions : version_matches(v, "< 3.6.0-0")])
   logs = [for name, r in task.check : name if r.clear_log]
   clear = {

@@ -10,9 +10,9 @@ import "slices"
 // a new line, once its traps are in the table below and its flags in engine/etcdflags.
 var newest = []string{
 	"3.4.45",
-	"3.5.35",
-	"3.6.16",
-	"3.7.3",
+	"3.5.37",
+	"3.6.18",
+	"3.7.5",
 }
 
 // Newest lists the newest patch release of each minor release that is known, the oldest
@@ -144,7 +144,7 @@ var traps = []Trap{
 	},
 	{
 		Code: "requests-removed", Step: "3.7", Source: pulls + "21263",
-		What: "etcd does not start with a WAL that contains requests in the format of 3.5 and older. " +
+		What: "etcd before 3.7.4 does not start with a WAL that contains requests in the format of 3.5 and older. " +
 			"Those versions write such requests at each start, and 3.6 replays them until its next raft snapshot.",
 		Cure: "Make each 3.6 member take a raft snapshot first, by restarting it with --snapshot-count=1. The upgrade playbook does that.",
 	},

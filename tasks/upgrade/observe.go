@@ -58,6 +58,7 @@ var (
 	firstRepaired    = release("3.5.26") // it repairs the members in its database
 	firstV3Store     = release("3.6.0")  // it has its members from there
 	firstWithoutAPI2 = release("3.7.0")  // it cannot read requests of API 2 at all
+	firstTolerant    = release("3.7.4")  // it skips those that etcd 3.5 wrote by itself
 )
 
 func release(text string) func() *version.Version {
@@ -66,6 +67,10 @@ func release(text string) func() *version.Version {
 
 func repairsMembers(v *version.Version) bool {
 	return v.GreaterThanOrEqual(firstRepaired()) && v.LessThan(firstV3Store())
+}
+
+func refusesOldRequests(v *version.Version) bool {
+	return v.GreaterThanOrEqual(firstWithoutAPI2()) && v.LessThan(firstTolerant())
 }
 
 // commitInterval is how long etcd collects changes before it writes them to the database, by
@@ -100,7 +105,7 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 	switch runsV3Store := db.storageVersion != "" || way[0].GreaterThanOrEqual(firstWithoutAPI2()); {
 	case last.LessThan(firstV3Store()):
 		return nil
-	case runsV3Store && last.GreaterThanOrEqual(firstWithoutAPI2()):
+	case runsV3Store && slices.ContainsFunc(way, refusesOldRequests):
 		return f.findOldRequests(ctx, l.Host, data)
 	case runsV3Store:
 		return nil
@@ -125,7 +130,7 @@ func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etc
 	return err
 }
 
-// findOldRequests looks for what 3.7 ends with at its start: any request of API 2 after the newest
+// findOldRequests looks for what 3.7.0 to 3.7.3 end with at their start: any request of API 2 after the newest
 // raft snapshot. Until 3.5, each start of a member writes one.
 func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data dataDir) error {
 	newest := data.newestSnapshot()

@@ -324,9 +324,23 @@ func TestOldRequests(t *testing.T) {
 	c.restart(a, "3.6")
 	c.mustServe(a)
 	c.check(a, "3.7.3").want(t, "", "etcd 3.7 would not start", true)
-	c.mustFail(a, "3.7", "unmarshal should never fail")
 	c.clearLog(a, "3.6")
 	c.check(a, "3.7.3").want(t, "", "", false)
+	c.restart(a, "3.7")
+	c.mustServe(a)
+}
+
+// TestOldRequestsAreSkipped: since 3.7.4, the same member needs no raft snapshot.
+func TestOldRequestsAreSkipped(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t}
+	a := c.newMember("a")
+	c.start(a, "3.5", "new")
+	c.mustServe(a)
+	c.restart(a, "3.6")
+	c.mustServe(a)
+	c.check(a, "3.7.3").want(t, "", "etcd 3.7 would not start", true)
+	c.check(a, "3.7.5").want(t, "", "", false)
 	c.restart(a, "3.7")
 	c.mustServe(a)
 }

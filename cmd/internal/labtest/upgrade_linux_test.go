@@ -40,7 +40,7 @@ func TestLabUpgrade(t *testing.T) {
 	if out := l.shell(1, "cd /usr/local/bin && echo etcd*"); out != "etcd etcd-"+l.releases["3.6"]+".old\n" {
 		t.Errorf("programs left on %s: %s", hostName(1), out)
 	}
-	l.etcdplay(0, "plan", "upgrade", "--detailed-exitcode", "-i", inventory, "--var", "to=3.7.3", "--var", "source="+l.source)
+	l.etcdplay(0, "plan", "upgrade", "--detailed-exitcode", "-i", inventory, "--var", "to=3.7.5", "--var", "source="+l.source)
 }
 
 // TestLabUpgradeSteps takes a cluster of Debian's packages from release to release. On one host

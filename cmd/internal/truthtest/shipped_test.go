@@ -30,7 +30,7 @@ func (g *generator) shippedPlaybook() playbook {
 		func() (string, []string) {
 			return "snapshot-v3", pick(g, nil, []string{"try=false"}, []string{"node=" + member})
 		},
-		func() (string, []string) { return "upgrade-check", []string{"to=" + pick(g, "3.6.16", "3.7.3")} },
+		func() (string, []string) { return "upgrade-check", []string{"to=" + pick(g, "3.6.18", "3.7.5")} },
 		func() (string, []string) { return "promote-member", nil },
 	}
 	if len(g.spares) > 0 && len(g.down) == 0 && len(g.members) > 2 {

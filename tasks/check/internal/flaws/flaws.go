@@ -103,6 +103,11 @@ var flaws = []Flaw{
 		Code: "version-insecure", Severity: Medium, since: "3.0.0", fixed: []string{"3.4.42", "3.5.28", "3.6.9"}, Only: WithAuth,
 		What: "does not check user permissions for several API calls (CVE-2026-33413)", Source: advisories + "GHSA-q8m4-xhhv-38mg",
 	},
+	{
+		Code: "version-loses-data", Severity: Low, since: "3.5.0", fixed: []string{"3.5.37", "3.6.18", "3.7.5"},
+		What:   "can return to its previous database file if the power fails directly after a defragmentation",
+		Source: "https://github.com/etcd-io/etcd/blob/v3.7.5/server/storage/backend/backend.go",
+	},
 }
 
 // upgradeFlaws returns the traps of engine/releases that concern a cluster before its next
