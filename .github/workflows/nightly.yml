@@ -1,0 +1,25 @@
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6, 7, 8]
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the tests of the promises build earlier commits
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo .ci/install
+      - run: sudo apt-get install -y debian-archive-keyring postgresql
+      - run: sudo env "PATH=$PATH" ETCDPLAY_NOSKIP=1 make test-all PART=${{ matrix.part }}/8
