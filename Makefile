@@ -15,7 +15,7 @@ export CGO_ENABLED ?= 0
 # The same for the program and for tests, so that what both need is compiled once.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 
-.PHONY: build dist demo quick test test-all explore mutants drill reversible check lint races-engine races-compiled races-tasks build-macos fuzz vuln \
+.PHONY: build dist demo quick test test-all explore mutants drill reversible check lint races-engine races-compiled races-tasks kills-engine build-macos fuzz vuln \
 	bench bench-fleet bench-lab etcds $(LAB)/rootfs/.complete lab lab-down clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
@@ -25,18 +25,23 @@ dist: ## archives, .deb and .rpm for amd64 and arm64, an archive for macOS, with
 	testdata/tools.sh nfpm
 	$(GO) run ./cmd/dist -version $(VERSION) -nfpm $(CACHE)/nfpm/nfpm
 
-demo: build ## replace a failed member of a genuine cluster, on this machine
+demo: ## replace a failed member of a genuine cluster, on this machine
+	@echo "Building bin/etcdplay. The first build compiles etcd too, and takes about four minutes on two cores."
+	@$(GO) build -ldflags '-s -w' -o bin/etcdplay ./cmd/etcdplay
 	bin/etcdplay demo
 
 # Compiler and linters are faster with fewer garbage collections.
-quick test test-all explore lint races-engine races-compiled: export GOGC := 400
+build demo quick test test-all explore lint races-engine races-compiled kills-engine: export GOGC := 400
 
-quick test test-all explore: ## unit tests; those and a sample; the fixed list; new cases for MINUTES. ONLY, SEED and JOBS steer them
+quick test test-all explore: ## unit tests; those and a dozen scenarios; the fixed list, or its PART=3/8; new cases for MINUTES
 	@$(GO) build -buildvcs=false -o .cache/suite ./cmd/internal/suite
-	@exec .cache/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' $(if $(JOBS),-jobs $(JOBS)) $(if $(MINUTES),-for $(MINUTES)m) $@
+	@exec .cache/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' -part '$(PART)' \
+		$(if $(JOBS),-jobs $(JOBS)) $(if $(MINUTES),-for $(MINUTES)m) $@
+
+mutants drill reversible races-tasks kills-engine bench bench-fleet: export ETCDPLAY_SLOW := 1
 
 mutants: ## whether the unit tests catch each bug of testdata/mutants; BUG=regexp chooses
-	$(GO) test -vet=off -count=1 -v -timeout 1h -run 'TestMutants/$(BUG)' ./cmd/internal/mutanttest
+	$(GO) test -vet=off -count=1 -v -timeout 2h -run 'TestMutants/$(BUG)' ./cmd/internal/mutanttest
 
 drill: etcds ## the one drill that DRILL describes
 	@test -n '$(DRILL)' || { echo "DRILL is not set; make test-all ONLY=drills runs all drills"; exit 2; }
@@ -49,22 +54,26 @@ reversible: etcds $(LAB)/rootfs/.complete ## the one generated fault that FAULT 
 
 check: lint races-engine ## what CI checks besides the tests
 
-# With the tag of the unit tests, so that nothing is compiled again. It leaves out the files fault_off.go.
+# The tag adds the code for kill tests, and leaves out only the files fault_off.go.
 lint:
 	@out=$$(git ls-files -co --exclude-standard '*.go' | xargs $(GO) tool gofumpt -l); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	$(GO) vet -tags faultinject ./...
 	$(GO) tool staticcheck -tags faultinject ./...
+	.ci/shellcheck
 
 # By default, a program with the race detector sleeps for a second at its end.
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -p 3 -parallel 2 -timeout 30m
 races-engine:
-	ETCDPLAY_ETCDS= ETCDPLAY_NOSKIP= ETCDPLAY_LARGE= $(RACE) -short ./engine/conn/ssh ./engine/...
+	ETCDPLAY_ETCDS= ETCDPLAY_NOSKIP= ETCDPLAY_LARGE= ETCDPLAY_SLOW= $(RACE) ./engine/conn/ssh ./engine/...
 
 races-compiled:
 	CGO_ENABLED=1 $(GO) list -race -test -export ./engine/... >/dev/null
 
 races-tasks:
 	$(RACE) ./tasks/etcd ./tasks/snapshot ./tasks/... ./cmd/etcdplay/hosts/... ./cmd/etcdplay/fleet
+
+kills-engine: ## kills the engine itself at each point, which needs a build tag
+	$(GO) test -vet=off -tags faultinject -run KilledAnywhere ./engine/runs
 
 build-macos:
 	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -o /dev/null ./cmd/etcdplay

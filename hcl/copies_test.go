@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/playbooks"
 )
 
@@ -63,9 +64,7 @@ func TestErrorOfShippedFragmentIsInOwnFragment(t *testing.T) {
 
 // Whatever line a copy lacks or has spoilt, its errors are in the copy, and it can be shown.
 func TestEveryLineOfACopy(t *testing.T) {
-	if testing.Short() {
-		t.Skip("loads a playbook hundreds of times")
-	}
+	conntest.SkipSlow(t, "loads a playbook hundreds of times")
 	original, err := playbooks.FS.ReadFile("replace-member.hcl")
 	if err != nil {
 		t.Fatal(err)

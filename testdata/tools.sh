@@ -64,7 +64,9 @@ provide() { # NAME INPUT…
 	mkdir -p "$kept" "$(dirname "$links/$name")"
 	(
 		flock 8
-		if [ ! -e "$to.made" ] || [ ! -d "$to" ]; then
+		if [ "$tool" = etcd-3.4 ]; then # only Debian's package, below
+			[ -d "$to" ] || { rm -f "$to.made" && mkdir "$to"; }
+		elif [ ! -e "$to.made" ] || [ ! -d "$to" ]; then
 			echo "making $name, once"
 			rm -rf --one-file-system "$to" "$to.made"
 			"$recipe" 8>&-
@@ -83,6 +85,7 @@ rootfs=(lab/rootfs.sh lab/etcd-member.service lab/etcd-wrapper)
 for tool; do
 	case $tool in
 	etcd | versitygw | nfpm) provide "$tool" "$tool" ;;
+	etcd-3.4) provide etcd etcd ;;
 	temporal | rclone) provide "$tool" ;;
 	temporal-server) provide "$tool" temporal ;;
 	lab/rootfs)

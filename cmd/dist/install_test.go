@@ -10,14 +10,14 @@ import (
 
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // TestInstall installs the program by `go install`, as the README says, from a module proxy
 // and from a git repository, and holds that it then knows its version.
 func TestInstall(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the program twice")
-	}
+	conntest.SkipSlow(t, "compiles the program twice")
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)

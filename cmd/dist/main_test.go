@@ -7,13 +7,15 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // TestRelease builds a release for this machine twice. Both must have the same bytes, and
 // what the package installs must run.
 func TestRelease(t *testing.T) {
 	nfpm := os.Getenv("ETCDPLAY_NFPM")
-	if nfpm == "" || testing.Short() {
+	if nfpm == "" || !conntest.WantsSlow() {
 		t.Skip("needs the program nfpm in ETCDPLAY_NFPM: make test-all ONLY=release")
 	}
 	t.Chdir(filepath.Join("..", ".."))

@@ -12,6 +12,7 @@ import (
 	"mvdan.cc/sh/v3/shell"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
@@ -70,9 +71,7 @@ type newUser struct {
 
 // typePage follows one page from top to bottom.
 func typePage(t *testing.T, page typedPage) {
-	if testing.Short() {
-		t.Skip("starts a sandbox and replaces a member")
-	}
+	conntest.SkipSlow(t, "starts a sandbox and replaces a member")
 	r := newUser{T: t, exe: programtest.Program(t), home: t.TempDir()}
 	t.Cleanup(func() { r.run("sandbox", "down") })
 	commands := 0

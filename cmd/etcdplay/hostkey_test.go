@@ -95,9 +95,7 @@ func (s *sshd) knows(key string) {
 // which host h is reached through it by the key id, as these lines have it.
 func newSSHD(t *testing.T, lines string, keys ...string) *sshd {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts sshd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts sshd")
 	me, err := user.Current()
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ import (
 // sampleOf is how many tests share one reboot in a sample.
 const sampleOf = 3
 
-// Reboots reports whether the test with this name ends with a reboot: one in three does, by the commit, and
+// Reboots reports whether the test with this name ends with a reboot: one in three does, by the seed, and
 // each if TakesAll.
 func Reboots(name string) bool {
 	return TakesAll() || sample.Hash(sample.Seed(), name, "reboot")%sampleOf == 0

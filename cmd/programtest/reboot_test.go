@@ -24,7 +24,7 @@ func TestEachScriptGetsItsReboot(t *testing.T) {
 	t.Setenv("ETCDPLAY_MATRIX", "all")
 	for _, s := range scripts {
 		if n := reboots[s]; n == 0 || n == 200 || !Reboots(s) {
-			t.Errorf("%s gets %d reboots in 200 samples; in make test-all: %t", s, n, Reboots(s))
+			t.Errorf("%s gets %d reboots in 200 samples; with ETCDPLAY_MATRIX=all: %t", s, n, Reboots(s))
 		}
 	}
 }

@@ -42,7 +42,7 @@ func takes(t *testing.T, etcd, flag string) bool {
 func TestGenuine(t *testing.T) {
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	for _, release := range etcdflags.Releases() {
 		t.Run(release, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestAdvice(t *testing.T) {
 func TestKinds(t *testing.T) {
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	refused := regexp.MustCompile(`^invalid .* for (?:flag )?-([a-z0-9-]+): (.*)`)
 	for _, release := range etcdflags.Releases() {

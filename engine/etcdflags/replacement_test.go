@@ -133,7 +133,7 @@ func TestTranslate(t *testing.T) {
 func TestNeighbours(t *testing.T) {
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	values := map[string]string{ // of flags that take only some texts
 		"v2-deprecation": "not-yet", "discovery-fallback": "proxy", "proxy": "off", "experimental-enable-v2v3": "", "enable-v2": "false",

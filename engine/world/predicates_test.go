@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // kind is what one member of an enumerated cluster is.
@@ -103,7 +105,7 @@ func survives(t *testing.T, what string, ks []kind, alive, voters int) {
 // is safe, orderly and meant must be allowed.
 func TestAllClusters(t *testing.T) {
 	largest := 7
-	if !testing.Short() {
+	if conntest.WantsSlow() {
 		largest = 9
 	}
 	clusters, allowed := 0, 0

@@ -152,9 +152,7 @@ func namesOf(all []Backup) []string {
 
 // TestKeepLaws holds for any backups and counts that no rule costs a backup which another one keeps.
 func TestKeepLaws(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(1, 0))
 	begin := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	random := func(name string) Backup {
 		b := Backup{State: Complete, Record: Record{Name: name, ClusterID: "c1", Taken: begin.Add(time.Duration(r.IntN(60*24)) * time.Hour)}}

@@ -98,9 +98,7 @@ func (h *failingHost) Remove(ctx context.Context, path string, recursive bool) e
 
 // pass makes three backups a day, and checks after each what the place has.
 func (m *month) pass(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(1, 0))
 	m.place.Keep = engine.BackupKeep{Hourly: 2, Daily: 4, Weekly: 2, Monthly: 2}
 	m.good = map[string]Backup{}
 	m.content = make([]byte, 1000)

@@ -33,9 +33,7 @@ func TestMain(m *testing.M) { sandboxtest.Main(m) }
 // up is a member, whose etcd can keep registries, and a host that has none.
 func up(t *testing.T) (member, spare conn.Host, urls [2]string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	s, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 1, Spares: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -58,9 +56,7 @@ func up(t *testing.T) (member, spare conn.Host, urls [2]string) {
 // api2 runs an etcd of an old release, which keeps registries for API 2.
 func api2(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	program := filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), "3.5", "etcd")
 	if _, err := os.Stat(program); err != nil {
 		conntest.Skip(t, "needs etcd 3.5 below ETCDPLAY_ETCDS")

@@ -46,7 +46,7 @@ func (h tree) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
 func TestGenuineRefusal(t *testing.T) {
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	for _, release := range etcdflags.Releases() {
 		files := maps.Clone(layouts["kubespray"].member)

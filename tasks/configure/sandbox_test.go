@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
@@ -28,9 +29,7 @@ func TestMain(m *testing.M) { sandboxtest.Main(m) }
 
 // TestLaws configures a host whose unit is read by the sandbox's systemd.
 func TestLaws(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a sandbox, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts a sandbox")
 	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 0, Spares: 1})
 	if err != nil {
 		t.Fatal(err)

@@ -67,7 +67,7 @@ func change(t *testing.T, host tree, a args) state {
 func TestVersion(t *testing.T) {
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	for _, pair := range [][2]string{{"3.4", "3.5"}, {"3.5", "3.6"}, {"3.6", "3.7"}, {"3.7", "3.6"}, {"3.6", "3.5"}} {
 		from, to := newest[pair[0]], newest[pair[1]]

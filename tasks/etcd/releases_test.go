@@ -23,9 +23,7 @@ import (
 // bootReleases starts a cluster of processes of genuine releases of etcd, one for each member.
 func bootReleases(t *testing.T, releases ...string) *cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	c := &cluster{t: t}
 	for i := range releases {
 		c.newNode(string(rune('a' + i)))

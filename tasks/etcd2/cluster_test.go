@@ -41,9 +41,7 @@ type cluster struct {
 
 func boot(t *testing.T) *cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	etcd := filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), "3.4", "etcd")
 	if _, err := os.Stat(etcd); err != nil {
 		conntest.Skip(t, "needs etcd 3.4: make etcds")

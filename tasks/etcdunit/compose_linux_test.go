@@ -44,8 +44,8 @@ func (h composeHost) Query(ctx context.Context, c conn.Command) (conn.Result, er
 // TestComposeEdits changes one setting, adds two and removes one, in each form that Compose has for them.
 func TestComposeEdits(t *testing.T) {
 	layer := os.Getenv("ETCDPLAY_LAB_DOCKER")
-	if testing.Short() || layer == "" {
-		t.Skip("ETCDPLAY_LAB_DOCKER is not set: this test is for make test ONLY=containers")
+	if !conntest.WantsSlow() || layer == "" {
+		t.Skip("ETCDPLAY_LAB_DOCKER is not set: this test is for make test-all ONLY=containers")
 	}
 	if os.Geteuid() != 0 {
 		conntest.Skip(t, "edits are tried in a mount namespace, which needs root")

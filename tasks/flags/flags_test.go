@@ -189,7 +189,7 @@ func TestUnits(t *testing.T) {
 func TestGenuine(t *testing.T) {
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	for release, etcd := range map[string]string{"3.4.": etcds + "/3.4/etcd", "3.7.": etcds + "/3.7/etcd"} {
 		for name, s := range map[string]situation{

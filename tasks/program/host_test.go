@@ -268,7 +268,7 @@ func release(t *testing.T, minor string) string {
 	t.Helper()
 	etcds := os.Getenv("ETCDPLAY_ETCDS")
 	if etcds == "" {
-		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test does")
+		conntest.Skip(t, "ETCDPLAY_ETCDS does not name the folder of genuine etcds; make test-all does")
 	}
 	return filepath.Join(etcds, minor)
 }

@@ -56,7 +56,7 @@ func TestDamage(t *testing.T) {
 	if _, err := inspectSnapshot(t.Context(), "", path, false); err != nil {
 		t.Fatal(err)
 	}
-	seed := uint64(time.Now().UnixNano())
+	const seed = 1
 	random := rand.New(rand.NewPCG(seed, 0))
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -57,9 +58,7 @@ var given atomic.Int64
 // start starts etcd as member m1 on dir, with what change makes of its settings.
 func start(t testing.TB, dir string, change func(*embed.Config)) *server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	s := &server{dir: dir, peer: freeURL(t), client: freeURL(t)}
 	cfg := embed.NewConfig()
 	cfg.Name, cfg.Dir = "m1", dir

@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
@@ -46,9 +47,7 @@ type bench struct {
 
 func up(t *testing.T) *bench {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 1, Spares: 1})
 	if err != nil {
 		t.Fatal(err)

@@ -21,5 +21,9 @@ apt-get download etcd-server etcd-client 2>/dev/null || {
 for deb in ./*.deb; do
 	dpkg-deb -x "$deb" root
 done
+root/usr/bin/etcd --version | grep -q '^etcd Version: 3\.4\.' || {
+	echo "this distribution's etcd package is not version 3.4: tests with etcd 3.4 are skipped" >&2
+	exit 0
+}
 cp root/usr/bin/etcdctl "$to/etcdctl"
 cp root/usr/bin/etcd "$to/etcd"

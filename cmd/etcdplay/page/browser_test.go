@@ -92,9 +92,7 @@ func look(t *testing.T, browser, page string, width int) seen {
 // The page of a run with 200 tasks is small, opens quickly, fits a desktop and a phone, and shows
 // what is in the journal.
 func TestBrowser(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a browser")
-	}
+	conntest.SkipSlow(t, "starts a browser")
 	program := browser(t)
 	c := invented{hosts: 50, tasks: 200, voters: 7, name: "settings_" + strings.Repeat("long_", 30), planned: true, pause: 92 * 24 * time.Hour}.write(t)
 	page := write(t, c)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/play"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/file"
 )
@@ -64,9 +65,7 @@ func TestDryRun(t *testing.T) {
 
 // TestGuarantees runs playbooks on one sandbox, whose host is cleared between the tests.
 func TestGuarantees(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	b := box{program: programtest.Program(t), dir: filepath.Join(t.TempDir(), "box"), state: t.TempDir()}
 	t.Cleanup(func() { b.etcdplay(t, "sandbox", "down", "--dir", b.dir) })
 	b.etcdplay(t, "sandbox", "up", "--dir", b.dir, "--members", "1", "--spares", "0")

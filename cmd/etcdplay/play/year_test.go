@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/play"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
@@ -130,9 +131,7 @@ func measure(t *testing.T, dir string) (u usage) {
 // does. One night fails, and the cluster is restored once. The operator purges after 45 nights and at the end
 // only, so the nights in between show what goes by itself. Without ETCDPLAY_LARGE=1 it ends after 65 nights.
 func TestYear(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes many runs")
-	}
+	conntest.SkipSlow(t, "makes many runs")
 	nights := 65
 	if os.Getenv("ETCDPLAY_LARGE") == "1" {
 		nights = 365

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/released"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // commits are the releases whose exported names and signatures must keep working.
@@ -16,14 +17,13 @@ var commits = []string{
 	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
 	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
 	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
+	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
 }
 
 const module = "github.com/etcdplay/etcdplay"
 
 func TestReleasedAPI(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the released source")
-	}
+	conntest.SkipSlow(t, "compiles the released source")
 	root := filepath.Join("..", "..", "..")
 	tool, apidiff := filepath.Join(root, "testdata", "apidiff"), filepath.Join(t.TempDir(), "apidiff")
 	run(t, tool, "go", "build", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")

@@ -7,14 +7,13 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/released"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // TestReleasedPlaybookNames holds that playbooks/interface still lists each name that a release listed. TestInterface
 // compares the playbooks with these lists, so it would not notice a name that is removed from both.
 func TestReleasedPlaybookNames(t *testing.T) {
-	if testing.Short() {
-		t.Skip("unpacks the released source")
-	}
+	conntest.SkipSlow(t, "unpacks the released source")
 	const listNames = `awk '{print FILENAME, $1, $2}' playbooks/interface/*.txt`
 	now := run(t, filepath.Join("..", "..", ".."), "sh", "-c", listNames)
 	for _, commit := range commits {

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// fixed are the drills of which make test takes some. They are written out, so that a new kind of fault does
+// fixed are the drills of the fixed list. They are written out, so that a new kind of fault does
 // not change them.
 var fixed = []string{
 	"seed=0 members=5 release=3.5 debian=false tls=false auth=false id=false cut=false faults=replace-killed@2+database-old@1",

@@ -357,7 +357,7 @@ func (s *series) drawFaults(n int, key ...any) (err error) {
 
 func needLab(t *testing.T) {
 	if os.Getenv("ETCDPLAY_LAB") == "" || os.Geteuid() != 0 {
-		conntest.Skip(t, "needs the lab, and root: make test ONLY=reversible")
+		conntest.Skip(t, "needs the lab, and root: make test-all ONLY=reversible")
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // deadline is how long one drill may take. Most take less than a minute. With two faults, a step can wait three minutes
@@ -29,9 +30,7 @@ type bench struct {
 
 func newBench(t *testing.T) bench {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts clusters")
-	}
+	conntest.SkipSlow(t, "starts clusters")
 	for _, release := range releases {
 		programtest.Etcd(t, release)
 	}
@@ -191,7 +190,7 @@ func (o outcome) report() string {
 	return text
 }
 
-// record prints one line about a drill, which make test-all keeps.
+// record prints one line about a drill.
 func (o outcome) record(t *testing.T) {
 	endIfNotSetUp(t, o.err)
 	if o.Starved {

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
@@ -40,9 +41,7 @@ type site struct {
 }
 
 func newSite(t testing.TB, server *temporal) *site {
-	if testing.Short() {
-		t.Skip("builds and starts workers")
-	}
+	conntest.SkipSlow(t, "builds and starts workers")
 	programtest.Program(t, "faultinject")
 	if out, err := buildWorker(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -31,7 +31,7 @@ func onStores(t *testing.T, name string, test func(t *testing.T, store string)) 
 }
 
 func newTemporal(t testing.TB, variable, ready string) *temporal {
-	if os.Getenv(variable) == "" || testing.Short() {
+	if os.Getenv(variable) == "" || !conntest.WantsSlow() {
 		conntest.Skip(t, "needs Temporal in "+variable+": make test-all ONLY=fleets")
 	}
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 200+rand.N(50))

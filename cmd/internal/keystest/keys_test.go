@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
@@ -27,9 +28,7 @@ const (
 func TestHistories(t *testing.T) {
 	t.Parallel()
 	sample.Each(t, "etcd", []string{"3.4", "3.5", "3.6", "3.7"}, func(t *testing.T, release string) {
-		if testing.Short() {
-			t.Skip("starts a cluster")
-		}
+		conntest.SkipSlow(t, "starts a cluster")
 		c := newCluster(t, release)
 		c.writeBystanders()
 		for number := range histories {

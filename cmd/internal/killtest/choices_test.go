@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 var releases = []string{"3.4", "3.5", "3.6", "3.7"}
@@ -23,9 +24,7 @@ func onReleases(t *testing.T, releases []string, test func(t *testing.T, etcd st
 // onEndings runs a test that resumes killed runs, and one that aborts them.
 func onEndings(t *testing.T, test func(t *testing.T, aborts bool)) {
 	sample.Each(t, "then", []string{"resume", "abort"}, func(t *testing.T, then string) {
-		if testing.Short() {
-			t.Skip("kills runs for minutes")
-		}
+		conntest.SkipSlow(t, "kills runs for minutes")
 		test(t, then == "abort")
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -36,11 +37,18 @@ type acknowledged struct {
 }
 
 func newRecorded(t *testing.T, o sandbox.Options) *recorded {
-	s := &recorded{scenario: newScenarioOn(t, o), backups: t.TempDir()}
+	s := newScenarioOn(t, o)
+	return recordWith(s, s.exe)
+}
+
+// recordWith starts the recorder of a program, and waits until it records.
+func recordWith(on *scenario, exe string) *recorded {
+	t := on.t
+	s := &recorded{scenario: on, backups: t.TempDir()}
 	inventory, err := os.ReadFile(s.box.Inventory())
 	s.check(nil, err)
 	s.check(nil, os.WriteFile(s.box.Inventory(), fmt.Appendf(inventory, "backup \"here\" {\ndirectory = %q\n}\n", s.backups), 0o600))
-	s.recorder = exec.Command(s.exe, "record", "-i", s.box.Inventory())
+	s.recorder = exec.Command(exe, "record", "-i", s.box.Inventory())
 	s.recorder.Env, s.recorder.Stderr = append(os.Environ(), "XDG_STATE_HOME="+s.state), t.Output()
 	s.check(nil, s.recorder.Start())
 	t.Cleanup(s.killRecorder)
@@ -88,38 +96,56 @@ func TestRepairFromRecording(t *testing.T) {
 	t.Parallel()
 	sample.Each(t, "etcd", releases, func(t *testing.T, release string) {
 		s := newRecorded(t, sandbox.Options{Members: 3, Etcd: programtest.Etcd(t, release)})
-		mostLost := rig.Scale(15 * time.Second)
-		s.write(mostLost + 4*time.Second)
-		s.killRecorder()
-		destroyed := time.Now()
-		for _, h := range s.box.Hosts() {
-			s.check(nil, s.box.Wreck(s.context(), h.Name))
-		}
-		code, out := s.etcdplay(nil, "repair", "-i", s.box.Inventory(), "--yes", "--confirm", "lose what nobody can count")
-		if code != 0 || !strings.Contains(out, "at=latest") {
-			t.Fatalf("repair ends with %d, or has not used the recording:\n%s", code, out)
-		}
-		found, err := s.client.Get(s.context(), "w/", clientv3.WithPrefix())
-		s.check(nil, err)
-		got, last := map[string]string{}, int64(0)
-		for _, kv := range found.Kvs {
-			got[string(kv.Key)], last = string(kv.Value), max(last, kv.ModRevision)
-			if isLeased := strings.HasPrefix(string(kv.Key), "w/leased/"); isLeased {
-				s.expectTTL(clientv3.LeaseID(kv.Lease), 3600)
-			}
-		}
-		i := slices.IndexFunc(s.writes, func(w acknowledged) bool { return w.revision == last })
-		if i < 0 || !maps.Equal(got, s.writes[i].keys) {
-			t.Fatalf("the keys are not those of revision %d:\n%v\n%s", last, got, out)
-		}
-		if lost := s.writes[i+1:]; len(lost) > 0 {
-			age := destroyed.Sub(lost[0].at)
-			t.Logf("%d of %d writes are lost, the oldest of %s before", len(lost), len(s.writes), age)
-			if age > mostLost {
-				t.Errorf("want none older than %s", mostLost)
-			}
-		}
+		s.destroyAndRepair()
 	})
+}
+
+// TestReleasedSegments repairs a cluster from what the recorder of a release has stored.
+func TestReleasedSegments(t *testing.T) {
+	t.Parallel()
+	for _, commit := range releasedCommits[firstWithSegments:] {
+		t.Run("release="+commit[:7], func(t *testing.T) {
+			conntest.SkipSlow(t, "builds a release, and starts etcd")
+			exe := released.Program(t, commit, "faultinject")
+			recordWith(newScenarioOn(t, sandbox.Options{Members: 3}), exe).destroyAndRepair()
+		})
+	}
+}
+
+// destroyAndRepair writes, loses the recorder and all disks, and compares the repaired cluster with the writer's log.
+func (s *recorded) destroyAndRepair() {
+	t := s.t
+	mostLost := rig.Scale(15 * time.Second)
+	s.write(mostLost + 4*time.Second)
+	s.killRecorder()
+	destroyed := time.Now()
+	for _, h := range s.box.Hosts() {
+		s.check(nil, s.box.Wreck(s.context(), h.Name))
+	}
+	code, out := s.etcdplay(nil, "repair", "-i", s.box.Inventory(), "--yes", "--confirm", "lose what nobody can count")
+	if code != 0 || !strings.Contains(out, "at=latest") {
+		t.Fatalf("repair ends with %d, or has not used the recording:\n%s", code, out)
+	}
+	found, err := s.client.Get(s.context(), "w/", clientv3.WithPrefix())
+	s.check(nil, err)
+	got, last := map[string]string{}, int64(0)
+	for _, kv := range found.Kvs {
+		got[string(kv.Key)], last = string(kv.Value), max(last, kv.ModRevision)
+		if isLeased := strings.HasPrefix(string(kv.Key), "w/leased/"); isLeased {
+			s.expectTTL(clientv3.LeaseID(kv.Lease), 3600)
+		}
+	}
+	i := slices.IndexFunc(s.writes, func(w acknowledged) bool { return w.revision == last })
+	if i < 0 || !maps.Equal(got, s.writes[i].keys) {
+		t.Fatalf("the keys are not those of revision %d:\n%v\n%s", last, got, out)
+	}
+	if lost := s.writes[i+1:]; len(lost) > 0 {
+		age := destroyed.Sub(lost[0].at)
+		t.Logf("%d of %d writes are lost, the oldest of %s before", len(lost), len(s.writes), age)
+		if age > mostLost {
+			t.Errorf("want none older than %s", mostLost)
+		}
+	}
 }
 
 func (s *recorded) expectTTL(id clientv3.LeaseID, want int64) {
@@ -130,10 +156,10 @@ func (s *recorded) expectTTL(id clientv3.LeaseID, want int64) {
 	}
 }
 
-// TestReleasedBesideSegments shares a destination with the releases that take backups.
+// TestReleasedBesideSegments shares a destination with the releases that take backups, and know no segments.
 func TestReleasedBesideSegments(t *testing.T) {
 	t.Parallel()
-	for _, commit := range releasedCommits[2:] {
+	for _, commit := range releasedCommits[firstWithBackups:firstWithSegments] {
 		t.Run("release="+commit[:7], func(t *testing.T) {
 			s := newRecorded(t, sandbox.Options{Members: 3})
 			s.killRecorder()

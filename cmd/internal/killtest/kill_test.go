@@ -32,6 +32,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -372,9 +373,7 @@ func newScenario(t *testing.T) *scenario {
 
 // newScenarioOn makes the scenario in a new sandbox like this.
 func newScenarioOn(t *testing.T, o sandbox.Options) *scenario {
-	if testing.Short() {
-		t.Skip("kills and resumes for minutes")
-	}
+	conntest.SkipSlow(t, "kills and resumes for minutes")
 	dir := t.TempDir()
 	s := &scenario{t: t, during: func() string { return "undisturbed run" }, exe: programtest.Program(t, "faultinject"), state: filepath.Join(dir, "state")}
 	o.Dir, o.Exe = filepath.Join(dir, "box"), s.exe

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/released"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // releasedCommits count as releases. Runs that they began go on with every later program.
@@ -18,7 +19,14 @@ var releasedCommits = []string{
 	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
 	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
 	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
+	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
 }
+
+// Indexes into releasedCommits.
+const (
+	firstWithBackups  = 2
+	firstWithSegments = 5
+)
 
 // TestResumeReleased kills runs of a released program at some of their points, and has
 // this program bring them to the same end.
@@ -37,9 +45,7 @@ func TestResumeReleased(t *testing.T) {
 	} {
 		for _, commit := range releasedCommits {
 			t.Run(playbook+"/release="+commit[:7], func(t *testing.T) {
-				if testing.Short() {
-					t.Skip("kills and resumes for minutes")
-				}
+				conntest.SkipSlow(t, "kills and resumes for minutes")
 				t.Parallel()
 				test(t, released.Program(t, commit, "faultinject"))
 			})

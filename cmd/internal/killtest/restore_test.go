@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -63,9 +64,7 @@ func TestKillRecoverQuorum(t *testing.T) {
 // points, of which there are at least least, and a sample takes so many. At the
 // end there are so many members. begin says of a new sandbox what is run in it.
 func killRestoring(t *testing.T, least, usual, members int, begin func(r *restoring, dir string)) {
-	if testing.Short() {
-		t.Skip("kills and resumes for minutes")
-	}
+	conntest.SkipSlow(t, "kills and resumes for minutes")
 	dir := t.TempDir()
 	exe := programtest.Program(t, "faultinject")
 	first := newRestoring(t, exe, begin)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // brokenRestore is restore-v3 with an edit that keeps every member from starting.
@@ -40,9 +41,7 @@ func TestKillWayBack(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"resume", "abort"} {
 		t.Run("then="+command, func(t *testing.T) {
-			if testing.Short() {
-				t.Skip("kills and resumes for minutes")
-			}
+			conntest.SkipSlow(t, "kills and resumes for minutes")
 			t.Parallel()
 			killWayBack(t, command)
 		})

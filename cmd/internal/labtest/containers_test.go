@@ -16,7 +16,7 @@ func newEngineLab(t *testing.T, engine string) *lab {
 	variable := "ETCDPLAY_LAB_" + strings.ToUpper(engine)
 	layer := os.Getenv(variable)
 	if layer == "" {
-		t.Skip(variable + " is not set: this test is for make test ONLY=containers")
+		t.Skip(variable + " is not set: this test is for make test-all ONLY=containers")
 	}
 	programtest.Program(t, "faultinject") // for the tests that kill it, or make it misread
 	return newBareLab(t, layer)

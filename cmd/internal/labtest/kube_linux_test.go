@@ -60,7 +60,7 @@ func TestKube(t *testing.T) {
 	for _, step := range kubeSteps {
 		t.Run(map[bool]string{true: "short/"}[step.short]+step.name, func(t *testing.T) {
 			if os.Getenv("ETCDPLAY_KUBE") == "" {
-				t.Skip("ETCDPLAY_KUBE is not set: this test is for make test ONLY=kubeadm")
+				t.Skip("ETCDPLAY_KUBE is not set: this test is for make test-all ONLY=kubeadm")
 			}
 			var k kube
 			k.up(t, programtest.Program(t, "faultinject"))

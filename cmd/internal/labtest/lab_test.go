@@ -2,7 +2,7 @@
 // and a network of their own, which testdata/lab/lab.sh boots on this machine. It
 // knows how an operator reaches hosts and what a playbook does to them, and nothing
 // of how it is made. Begin reading with TestLabScaleAndReplace. Only root can boot
-// the hosts: make test ONLY=lab.
+// the hosts: make test-all ONLY=lab.
 package labtest
 
 import (
@@ -71,7 +71,7 @@ func installProgram(exe string) error {
 
 // lab is real hosts on this machine, each with systemd, sshd and a network of
 // its own (see testdata/lab/lab.sh). The program runs inside their network, as
-// on an operator's machine. Only root can make one: `make test ONLY=lab`.
+// on an operator's machine. Only root can make one: `make test-all ONLY=lab`.
 type lab struct {
 	t       *testing.T
 	dir     string
@@ -148,7 +148,7 @@ func bootLab(t *testing.T, version string, hosts int, program bool, layers ...st
 	root := os.Getenv("ETCDPLAY_LAB")
 	switch {
 	case root == "":
-		t.Skip("ETCDPLAY_LAB is not set: this test is for make test ONLY=lab")
+		t.Skip("ETCDPLAY_LAB is not set: this test is for make test-all ONLY=lab")
 	case runtime.GOOS != "linux" || os.Geteuid() != 0:
 		conntest.Skip(t, "the lab needs Linux, and root for namespaces and containers")
 	}

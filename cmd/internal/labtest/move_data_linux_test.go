@@ -129,7 +129,7 @@ func TestLabMoveDataKilled(t *testing.T) {
 }
 
 func killMoveData(t *testing.T, then string) {
-	if !testing.Short() {
+	if conntest.WantsSlow() {
 		programtest.Program(t, "faultinject")
 	}
 	l := newLab(t, "3.6", 3)

@@ -23,6 +23,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 const root = "../../.."
@@ -55,9 +57,7 @@ func TestPlaces(t *testing.T) {
 
 // TestMutants checks that the test of each bug passes without it, and fails with it.
 func TestMutants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a package for each bug")
-	}
+	conntest.SkipSlow(t, "compiles a package for each bug")
 	passes := map[[2]string]bool{}
 	eachMutant(t, func(t *testing.T, m mutant) {
 		source, overlay := filepath.Join(t.TempDir(), "source"), filepath.Join(t.TempDir(), "overlay.json")
@@ -100,9 +100,10 @@ func (m mutant) planted(t *testing.T) string {
 }
 
 func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
-	args := []string{"test", m.pkg, "-v", "-short", "-vet=off", "-tags=faultinject", "-failfast", "-timeout=3m", "-run", m.test}
+	args := []string{"test", m.pkg, "-v", "-vet=off", "-tags=faultinject", "-failfast", "-timeout=3m", "-run", m.test}
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
+	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=")
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

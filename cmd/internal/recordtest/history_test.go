@@ -9,6 +9,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
 // history is what a cluster has written between two restores.
@@ -31,10 +33,11 @@ func (c *cluster) startWriter() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writing sync.WaitGroup
 	client := c.client
+	random := rand.New(rand.NewPCG(sample.Hash(sample.Seed(), c.t.Name()), 1))
 	writing.Go(func() {
 		for ctx.Err() == nil {
 			request, done := context.WithTimeout(ctx, time.Second)
-			_ = writeSomething(request, client)
+			_ = writeSomething(request, client, random)
 			done()
 			time.Sleep(20 * time.Millisecond)
 		}
@@ -46,9 +49,9 @@ func (c *cluster) startWriter() {
 	c.t.Cleanup(c.stopWriter)
 }
 
-func writeSomething(ctx context.Context, client *clientv3.Client) (err error) {
-	key, value := fmt.Sprintf("/a/%d/%d", rand.IntN(4), rand.IntN(8)), fmt.Sprint(rand.Uint64())
-	switch rand.IntN(10) {
+func writeSomething(ctx context.Context, client *clientv3.Client, random *rand.Rand) (err error) {
+	key, value := fmt.Sprintf("/a/%d/%d", random.IntN(4), random.IntN(8)), fmt.Sprint(rand.Uint64())
+	switch random.IntN(10) {
 	case 0:
 		_, err = client.Delete(ctx, key[:len("/a/0/")], clientv3.WithPrefix())
 	case 1, 2:

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
 )
@@ -42,9 +43,7 @@ func TestRecording(t *testing.T) {
 		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
 			sample.Each(t, "etcd", []string{"3.4", "3.5", "3.6", "3.7"}, func(t *testing.T, release string) {
-				if testing.Short() {
-					t.Skip("starts a cluster")
-				}
+				conntest.SkipSlow(t, "starts a cluster")
 				c := newCluster(t, release, scenario.options)
 				c.startWriter()
 				scenario.run(c)

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // Program returns the etcdplay of a commit, built with these tags.
@@ -40,7 +42,7 @@ func Build(t testing.TB, commit, name, script string, args ...string) string {
 		return file
 	}
 	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
-		t.Skip("the history of the repository is not here: ", err)
+		conntest.Skip(t, "this clone lacks the released commit "+commit+"; git fetch --unshallow gets it")
 	}
 	check(os.MkdirAll(dir, 0o755))
 	beside, err := os.MkdirTemp(dir, "building-")

@@ -9,15 +9,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 )
 
 // Each runs a parallel subtest CHOICE=VALUE for each value. The suite decides which of them are in the fixed
-// list. With -short, the test has to come here before it skips, so that the values are listed.
+// list. A slow test has to come here before it skips, so that the values are listed.
 func Each[T any](t *testing.T, choice string, values []T, test func(*testing.T, T)) {
 	for _, v := range values {
 		t.Run(fmt.Sprintf("%s=%v", choice, v), func(t *testing.T) {
@@ -59,22 +56,11 @@ func Hash(values ...any) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// TakesAll reports whether make test-all runs the test.
+// TakesAll reports whether ETCDPLAY_MATRIX=all asks for exhaustive loops. No make target sets that variable.
 func TakesAll() bool { return os.Getenv("ETCDPLAY_MATRIX") == "all" }
 
-// Seed returns $ETCDPLAY_SEED, or else a number that the files of the commit decide. Markdown does not count,
-// so a commit of docs has the sample of the commit before it.
-func Seed() string {
-	if seed := os.Getenv("ETCDPLAY_SEED"); seed != "" {
-		return seed
-	}
-	return seedOfCommit()
-}
+// FixedSeed is the seed of every test, unless make explore or a developer sets another.
+const FixedSeed = "435623"
 
-var seedOfCommit = sync.OnceValue(func() string { return readSeed(".") })
-
-func readSeed(dir string) string {
-	out, _ := exec.Command("git", "-C", dir, "ls-tree", "-rz", "--full-tree", "HEAD").Output() // outside a clone, there is one seed
-	files := slices.DeleteFunc(strings.Split(string(out), "\x00"), func(f string) bool { return strings.HasSuffix(f, ".md") })
-	return fmt.Sprint(Hash(files) % 1e6)
-}
+// Seed returns $ETCDPLAY_SEED, or else FixedSeed.
+func Seed() string { return cmp.Or(os.Getenv("ETCDPLAY_SEED"), FixedSeed) }

@@ -2,7 +2,6 @@ package sample
 
 import (
 	"fmt"
-	"os/exec"
 	"slices"
 	"testing"
 )
@@ -42,21 +41,9 @@ func TestPoints(t *testing.T) {
 	}
 }
 
-func TestSeedFollowsTheCommit(t *testing.T) {
-	dir := t.TempDir()
-	after := func(script string) string {
-		cmd := exec.Command("sh", "-ec", `commit() { git add .; git -c user.name=t -c user.email=t@example.com commit -qm t; }; `+script)
-		cmd.Dir, cmd.Env = dir, append(cmd.Environ(), "GIT_CONFIG_GLOBAL=/dev/null")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		return readSeed(dir)
-	}
-	first := after("git init -q; echo 1 >a.go; commit")
-	if got := after("echo 1 >a.md; commit; echo 2 >a.go"); got != first {
-		t.Errorf("after a commit of docs and an edit: got %s, want %s", got, first)
-	}
-	if got := after("commit"); got == first {
-		t.Errorf("a commit of code leaves the seed %s", got)
+func TestSeedIsFixed(t *testing.T) {
+	t.Setenv("ETCDPLAY_SEED", "")
+	if got := Seed(); got != FixedSeed {
+		t.Errorf("got %s, want %s", got, FixedSeed)
 	}
 }

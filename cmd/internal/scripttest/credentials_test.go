@@ -79,9 +79,9 @@ var securedClusters = map[string]secured{
 			{"disable-auth", nil, ""},
 			{"upgrade", []string{"--var", "to=3.7"}, ""},
 			{"upgrade-check", []string{"--var", "to=3.7"}, ""},
-			{"upgrade-release", []string{"--var", "to=3.7.3"}, ""},
-			{"upgrade-member", []string{"--var", "member=demo-etcd-2", "--var", "to=3.7.3"}, ""},
-			{"downgrade", []string{"--var", "to=3.6.16"}, ""},
+			{"upgrade-release", []string{"--var", "to=3.7.5"}, ""},
+			{"upgrade-member", []string{"--var", "member=demo-etcd-2", "--var", "to=3.7.5"}, ""},
+			{"downgrade", []string{"--var", "to=3.6.18"}, ""},
 			{"promote-member", nil, ""},
 			{"purge", []string{"--var", "old=demo-etcd-2:/var/lib/etcd.replaced-20261122T095500Z-0a1b"}, ""},
 			{"remove-member", []string{"--var", "member=demo-etcd-2", "--var", "allow_no_tolerance=true"}, ""},
@@ -117,7 +117,7 @@ func TestUnusableCredentials(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			skipShort(t)
+			skipSlow(t)
 			programtest.Program(t)
 			if slices.Contains(c.up, "--api") {
 				programtest.Etcd(t, "3.4")

@@ -11,12 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 // A demonstration that is interrupted leaves nothing either.
 func TestDemoInterrupted(t *testing.T) {
-	skipShort(t)
+	skipSlow(t)
 	dir := t.TempDir()
 	cmd := exec.Command(programtest.Program(t), "demo")
 	cmd.Env = append(os.Environ(), "TMPDIR="+dir, "HOME="+dir)
@@ -50,9 +51,7 @@ func TestDemoInterrupted(t *testing.T) {
 	}
 }
 
-func skipShort(t *testing.T) {
+func skipSlow(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 }

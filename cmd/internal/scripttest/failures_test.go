@@ -41,7 +41,7 @@ func TestFailures(t *testing.T) {
 		}
 		t.Run(j.name()+"/tasks", func(t *testing.T) {
 			t.Parallel()
-			skipShort(t)
+			skipSlow(t)
 			changes := map[string][]string{}
 			if !t.Run("none", func(t *testing.T) { j.play(t, "etcdplay run --yes "+j.run+" "+j.good+"\nchanges", changes) }) {
 				return
@@ -61,7 +61,7 @@ func TestFailures(t *testing.T) {
 // play runs a script in a new cluster for the job. Its command changes notes the addresses of the tasks that the last
 // run has changed something with, by their names.
 func (j job) play(t *testing.T, lines string, changes map[string][]string) {
-	skipShort(t)
+	skipSlow(t)
 	programtest.Etcd(t, "3.6")
 	p := scriptParams(t)
 	p.Files = []string{filepath.Join(t.TempDir(), "job.txtar")}

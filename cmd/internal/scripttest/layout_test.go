@@ -42,7 +42,7 @@ func runLayouts(t *testing.T, script string) {
 	for _, l := range programtest.Layouts {
 		t.Run("layout="+l.Name, func(t *testing.T) {
 			t.Parallel()
-			skipShort(t)
+			skipSlow(t)
 			p := scriptParams(t)
 			p.Files = []string{script}
 			others := p.Condition

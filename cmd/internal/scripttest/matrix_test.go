@@ -49,7 +49,7 @@ func TestMatrix(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s/etcd=%s/secured=%t/debian=%t", name, etcd, v.secured, v.debian), func(t *testing.T) {
 					t.Parallel()
-					skipShort(t)
+					skipSlow(t)
 					programtest.Etcd(t, etcd)
 					runScripts(t, matrixParams(t, name, v))
 				})

@@ -64,7 +64,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	s3 heal               ends that
 //
 // and the conditions [s3], that there is such a server, [ansible], that it is installed,
-// [long] (not go test -short), [etcd:3.5], an etcd of that
+// [long] (slow tests are wanted), [etcd:3.5], an etcd of that
 // version below $ETCDPLAY_ETCDS, [large], that $ETCDPLAY_LARGE asks for what takes
 // minutes and some ten GiB of disk, and [namespaces], a system that lets a script have
 // a network of its own. [chosen] is that $ETCDPLAY_SCRIPT_ETCD chooses the version
@@ -153,7 +153,7 @@ func setUp(env *testscript.Env) error {
 func condition(name string) (bool, error) {
 	switch version, isEtcd := strings.CutPrefix(name, "etcd:"); {
 	case name == "long":
-		return !testing.Short(), nil
+		return conntest.WantsSlow(), nil
 	case name == "s3":
 		return hasS3()
 	case name == "ansible":

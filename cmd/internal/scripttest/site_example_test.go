@@ -16,7 +16,7 @@ import (
 // TestSiteExample runs the scenarios of playbooks/site-example as a site would: with the released program
 // alone, as an ordinary user.
 func TestSiteExample(t *testing.T) {
-	skipShort(t)
+	skipSlow(t)
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "site-example") // another user cannot enter that of t.TempDir
 	if err != nil {

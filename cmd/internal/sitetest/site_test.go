@@ -14,6 +14,7 @@ import (
 	"golang.org/x/mod/modfile"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 const (
@@ -40,9 +41,7 @@ task "systemd_dropin" "hold" {
 `
 
 func TestSite(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a program and starts etcd")
-	}
+	conntest.SkipSlow(t, "builds a program and starts etcd")
 	dir := t.TempDir()
 	box := filepath.Join(dir, "state/etcdplay/sandboxes/demo")
 	host := filepath.Join(box, "hosts/demo-etcd-2")

@@ -61,7 +61,6 @@ func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result
 				return
 			}
 			*r = ended
-			s.keepResult(ended)
 			s.printResult(ended)
 		})
 	}
@@ -70,7 +69,7 @@ func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result
 }
 
 func (s *suite) lacksTool(c testCase) bool {
-	return slices.ContainsFunc(c.tools, func(tool string) bool {
+	return slices.ContainsFunc(c.listTools(), func(tool string) bool {
 		_, isMissing := s.missing.Load(tool)
 		return isMissing
 	})
@@ -117,7 +116,7 @@ func (s *suite) runProcess(ctx context.Context, c testCase) (out string, err err
 		cmd = s.command(ctx, "nice", cmd.Args...)
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Join(s.root, c.dir), log, log
-	cmd.Env = append(append(cmd.Env, s.listVariables()...), "TMPDIR="+tmp, "ETCDPLAY_SEED="+s.findSeed(c))
+	cmd.Env = append(append(cmd.Env, s.listVariables(c)...), "TMPDIR="+tmp)
 	if err = cmd.Run(); cmd.Process != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // mostly nothing is left
 	}
@@ -158,10 +157,9 @@ func formatPattern(tests ...string) string {
 
 // formatRepeat returns the command that runs a case again, with the same choices.
 func (s *suite) formatRepeat(c testCase) string {
-	tier := s.tier
-	if tier == explore {
-		tier = test
+	command := fmt.Sprintf("make test-all ONLY='%s'", strings.ReplaceAll(c.name(), "'", `'\''`))
+	if seed := s.findSeed(c); seed != fixedSeed {
+		command += " SEED=" + seed
 	}
-	command := fmt.Sprintf("make %s SEED=%s ONLY='%s'", tier, s.findSeed(c), strings.ReplaceAll(c.name(), "'", `'\''`))
 	return strings.Join(append([]string{command}, s.overrides...), " ")
 }

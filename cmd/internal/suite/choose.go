@@ -38,14 +38,19 @@ func (c testCase) scenario() string {
 	return strings.Join(slices.DeleteFunc(strings.Split(c.name(), "/"), isChoice), "/")
 }
 
+// listTools returns what testdata/tools.sh has to make for the case.
+func (c testCase) listTools() []string {
+	if slices.Contains(usual, c.name()) {
+		return usualTools
+	}
+	return c.tools
+}
+
 func isChoice(element string) bool { return strings.Contains(element, "=") }
 
 // drawSample takes some scenarios of a group, and one case of each. So a scenario with many choices is taken
 // no more often than one without.
 func drawSample(seed string, take int, cases []testCase) []testCase {
-	if take == all {
-		return cases
-	}
 	best := map[string]testCase{}
 	for _, c := range cases {
 		if other, ok := best[c.scenario()]; !ok || sample.Hash(seed, c.name(), c.seed) < sample.Hash(seed, other.name(), other.seed) {
@@ -95,8 +100,8 @@ func (s selection) isNamed(c testCase) bool {
 	return slices.ContainsFunc(s.names, func(name string) bool { return hasPrefix(c.name(), name) })
 }
 
-// choose returns the cases that are named, and the subjects' part of the fixed list: whole, or the sample of the seed.
-func (s selection) choose(cases []testCase, seed string, whole bool) (chosen []testCase) {
+// choose returns the cases that are named, and the subjects' part of the fixed list.
+func (s selection) choose(cases []testCase) (chosen []testCase) {
 	named, rest := map[*group][]testCase{}, map[*group][]testCase{}
 	for _, c := range cases {
 		if s.isNamed(c) {
@@ -105,15 +110,10 @@ func (s selection) choose(cases []testCase, seed string, whole bool) (chosen []t
 			rest[c.group] = append(rest[c.group], c)
 		}
 	}
-	if whole {
-		chosen = slices.Concat(named[unitTests], rest[unitTests])
-	}
+	chosen = slices.Concat(named[unitTests], rest[unitTests])
 	for i := range groups {
-		g, take := &groups[i], groups[i].take
-		if whole {
-			take = all
-		}
-		chosen = slices.Concat(chosen, named[g], drawSample(seed, take, g.listFixed(rest[g])))
+		g := &groups[i]
+		chosen = slices.Concat(chosen, named[g], g.listFixed(rest[g]))
 	}
 	return chosen
 }

@@ -6,26 +6,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
-)
 
-// listGoals returns what a sample has reached with a case: its scenario, each choice of its test, and whether
-// the killed playbook of that scenario is resumed or aborted.
-func listGoals(c testCase) []string {
-	goals, elements := []string{c.scenario()}, strings.Split(c.test, "/")
-	for _, e := range elements {
-		if strings.HasPrefix(e, "then=") {
-			goals = append(goals, c.scenario()+" with "+e)
-		} else if isChoice(e) {
-			goals = append(goals, elements[0]+" with "+e)
-		}
-	}
-	return goals
-}
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
+)
 
 // readCases returns the true cases.
 func readCases(t *testing.T) []testCase {
 	list, err := os.ReadFile("../../../" + listFile)
-	if testing.Short() || err != nil {
+	if !conntest.WantsSlow() || err != nil {
 		t.Skip("needs the list that make quick writes at its end")
 	}
 	var cases []testCase
@@ -39,10 +27,7 @@ func readCases(t *testing.T) []testCase {
 
 func TestEachCaseIsListedOrExplored(t *testing.T) {
 	cases, s := readCases(t), selection{subjects: listSubjects()}
-	listed := s.choose(cases, "1", true)
-	if fmt.Sprint(listed) != fmt.Sprint(s.choose(cases, "2", true)) {
-		t.Error("the fixed list depends on the commit")
-	}
+	listed := s.choose(cases)
 	reached := map[string]bool{}
 	for _, c := range slices.Concat(listed, s.listExplorable(cases)) {
 		reached[c.name()] = true
@@ -82,33 +67,16 @@ func TestMatrixIsPairwise(t *testing.T) {
 	}
 }
 
-func TestSamplesHaveNoHoles(t *testing.T) {
-	cases, s := readCases(t), selection{subjects: listSubjects()}
-	reached, used := map[string]bool{}, map[*group]bool{}
-	for seed := range 200 {
-		for _, c := range s.choose(cases, fmt.Sprint(seed), false) {
-			for _, goal := range listGoals(c) {
-				reached[goal] = true
-			}
-		}
-	}
-	for _, c := range cases {
+func TestEachGroupHasACase(t *testing.T) {
+	used := map[*group]bool{}
+	for _, c := range readCases(t) {
 		used[c.group] = true
-	}
-	for _, c := range s.choose(cases, "", true) {
-		for _, goal := range listGoals(c) {
-			if c.take > 0 && !reached[goal] {
-				t.Errorf("200 seeds do not reach %s; take more of the subject %s", goal, c.subject)
-				reached[goal] = true
-			}
-		}
 	}
 	for i, g := range groups {
 		if g.target == "" && !used[&groups[i]] {
 			t.Errorf("the group %+v has no case", g)
 		}
 	}
-	t.Logf("%d cases, %d goals", len(cases), len(reached))
 }
 
 func TestSampleIgnoresOrder(t *testing.T) {

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
@@ -20,16 +22,17 @@ func (s *suite) explore(ctx context.Context, cases []testCase) ([]result, error)
 	if len(pool) == 0 {
 		return nil, errors.New("ONLY: these subjects have nothing to explore; make test-all runs all their cases")
 	}
-	fmt.Fprintf(s.out, "\nExploring for %v, with seed %s.\n", s.duration, s.seed)
+	seed := cmp.Or(s.givenSeed, fmt.Sprint(rand.N(1_000_000)))
+	fmt.Fprintf(s.out, "\nExploring for %v, with seed %s.\n", s.duration, seed)
 	ctx, cancel := context.WithTimeout(ctx, s.duration)
 	defer cancel()
-	return s.runCases(ctx, drawRounds(s.seed, pool)), nil
+	return s.runCases(ctx, drawRounds(seed, pool)), nil
 }
 
 // listExplorable returns the selected cases that can show something that the fixed list cannot: those that
 // another seed changes, and those that the list leaves out.
 func (s selection) listExplorable(cases []testCase) (pool []testCase) {
-	listed := selection{subjects: s.subjects}.choose(cases, "", true)
+	listed := selection{subjects: s.subjects}.choose(cases)
 	for _, c := range cases {
 		isNew := c.search > 0 || !slices.ContainsFunc(listed, hasName(c.name()))
 		if s.isNamed(c) || (isNew && slices.Contains(s.subjects, c.subject)) {

@@ -9,7 +9,7 @@ import (
 )
 
 // fixedSeed is the seed of the cases in the fixed list.
-const fixedSeed = "435623"
+const fixedSeed = sample.FixedSeed
 
 // findings are the cases that have shown a bug, each with the seed that did. They are in the fixed list whatever
 // the listing of their group says. A drill or a generated fault is better written out in package drilltest, where

@@ -1,10 +1,9 @@
 // Command suite is make quick, make test, make test-all and make explore. It knows which tests belong to which
 // subject and what tools they need, and nothing of what they test.
 //
-// The unit tests are those that run with -short and without tools. Each test or subtest that is skipped
-// then is a case, so a new one cannot be forgotten. make test-all runs a fixed list of the cases with fixed seeds,
-// make test a sample of that list, and make explore draws other cases and seeds. Begin reading with suite.run and
-// subjects.go.
+// The unit tests are those that a plain go test runs. Each test or subtest that it skips is a case, so a new one
+// cannot be forgotten. make test runs a few named cases, make test-all a fixed list with fixed seeds, and only
+// make explore draws cases and seeds. Begin reading with suite.run and subjects.go.
 package main
 
 import (
@@ -14,7 +13,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -24,7 +22,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/internal/sample"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // The tiers, by their targets in the Makefile.
@@ -38,15 +36,14 @@ const (
 type suite struct {
 	selection
 	tier        string
-	seed        string        // decides the sample, or what is explored
-	givenSeed   string        // replaces that seed, and fixedSeed
+	part        part
+	givenSeed   string        // replaces fixedSeed, or the seed that make explore would draw
 	duration    time.Duration // of make explore
 	overrides   []string      // variables of the environment that change what a case does
 	jobs        int
 	root, cache string
-	programs    string // the folder of those that the tests share
-	digests     digests
-	edited      sync.Map  // the folders of the packages whose results are no longer kept
+	programs    string    // the folder of those that the tests share
+	digest      string    // of the source of those programs
 	missing     sync.Map  // the tools that could not be made
 	out         io.Writer // safe for concurrent use
 }
@@ -54,7 +51,11 @@ type suite struct {
 func main() {
 	s := &suite{out: os.Stdout}
 	only := flag.String("only", "", "subjects, and tests as PACKAGE/TEST")
-	flag.StringVar(&s.givenSeed, "seed", "", "instead of that of the commit, and those of the fixed list")
+	flag.StringVar(&s.givenSeed, "seed", "", "instead of those of the fixed list")
+	flag.Func("part", "of the cases, such as 3/8", func(text string) (err error) {
+		s.part, err = parsePart(text)
+		return err
+	})
 	flag.DurationVar(&s.duration, "for", 30*time.Minute, "how long to explore")
 	// Most cases wait for etcd. With more at once, its timers suffer.
 	flag.IntVar(&s.jobs, "jobs", 2*runtime.NumCPU(), "cases at a time")
@@ -72,28 +73,23 @@ func main() {
 }
 
 func (s *suite) open(root, only string) (err error) {
-	subjects, ok := map[string][]string{quick: {units}, test: usual, testAll: listSubjects(), explore: explored}[s.tier]
+	byDefault, ok := map[string]selection{
+		quick:   {subjects: []string{units}},
+		test:    {subjects: []string{units}, names: usual},
+		testAll: {subjects: listFixedSubjects()},
+		explore: {subjects: explored},
+	}[s.tier]
 	if !ok || s.jobs < 1 || (s.tier == explore && s.duration <= 0) {
-		return errors.New("usage: make quick|test|test-all|explore [ONLY=…] [SEED=…] [JOBS=1 or more] [MINUTES=more than 0]")
+		return errors.New("usage: make quick|test|test-all|explore [ONLY=…] [PART=3/8] [SEED=…] [JOBS=1 or more] [MINUTES=more than 0]")
 	}
 	if s.selection, err = parseSelection(only); err != nil {
 		return err
 	}
 	if s.subjects == nil && s.names == nil {
-		s.subjects = subjects
+		s.selection = byDefault
 	}
 	s.givenSeed = cmp.Or(s.givenSeed, os.Getenv("ETCDPLAY_SEED"))
-	switch {
-	case s.givenSeed != "":
-		s.seed = s.givenSeed
-	case s.tier == testAll:
-		s.seed = fixedSeed
-	case s.tier == explore:
-		s.seed = fmt.Sprint(rand.N(1_000_000))
-	default:
-		s.seed = sample.Seed()
-	}
-	for _, name := range []string{"ETCDPLAY_KILLS", "ETCDPLAY_SCRIPT_ETCD"} {
+	for _, name := range []string{"ETCDPLAY_KILLS", "ETCDPLAY_LARGE", "ETCDPLAY_MATRIX", "ETCDPLAY_SCRIPT_ETCD"} {
 		if value := os.Getenv(name); value != "" {
 			s.overrides = append(s.overrides, name+"="+value)
 		}
@@ -105,15 +101,14 @@ func (s *suite) open(root, only string) (err error) {
 		return err
 	}
 	s.cache = filepath.Join(s.cache, "etcdplay-tests")
-	s.digests, err = readDigests(os.DirFS(s.root))
-	s.programs = filepath.Join(s.cache, "programs", s.digests.program)
+	s.digest, err = readDigest(os.DirFS(s.root))
+	s.programs = filepath.Join(s.cache, "programs", s.digest)
 	return err
 }
 
 func (s *suite) run(ctx context.Context) error {
 	begun := time.Now()
 	removeOld(filepath.Dir(s.programs), 24*time.Hour)
-	removeOld(filepath.Dir(s.findResults()), 30*24*time.Hour)
 	if err := s.buildProgram("plain"); err != nil {
 		return err
 	}
@@ -135,7 +130,7 @@ func (s *suite) run(ctx context.Context) error {
 	s.printReport(results, time.Since(begun))
 	switch {
 	case ctx.Err() != nil:
-		return errors.New("interrupted; make test-all goes on where it was")
+		return errors.New("interrupted")
 	case count(results, failed) > 0:
 		return errors.New("tests have failed")
 	case count(results, noSetUp) > 0:
@@ -148,16 +143,18 @@ func (s *suite) run(ctx context.Context) error {
 	return nil
 }
 
-// runListed runs the fixed list or its sample, and adds to the results of the unit tests.
+// runListed runs the selected cases, and adds to the results of the unit tests.
 func (s *suite) runListed(ctx context.Context, cases []testCase, results []result) ([]result, error) {
 	cases, err := s.chooseCases(cases, results)
 	if err != nil {
 		return nil, err
 	}
-	if s.tier == testAll { // it runs the unit tests without -short, as cases
-		results, cases = s.splitKept(cases)
+	if s.tier == testAll {
+		results = nil // it runs the unit tests again as cases, in which some of them try more
+	} else {
+		cases = slices.DeleteFunc(cases, func(c testCase) bool { return c.group == unitTests })
 	}
-	fmt.Fprintf(s.out, "\n%d cases to run, with seed %s.\n", len(cases), s.seed)
+	fmt.Fprintf(s.out, "\n%d cases to run.\n", len(cases))
 	if err := s.prepare(ctx, cases); err != nil {
 		return nil, err
 	}
@@ -171,7 +168,7 @@ func (s *suite) chooseCases(cases []testCase, ran []result) ([]testCase, error) 
 			cases = append(cases, testCase{group: &groups[i]})
 		}
 	}
-	chosen := s.choose(cases, s.seed, s.tier == testAll)
+	chosen := s.choose(cases)
 	known := slices.Clone(chosen)
 	for _, r := range ran {
 		known = append(known, r.testCase)
@@ -181,10 +178,5 @@ func (s *suite) chooseCases(cases []testCase, ran []result) ([]testCase, error) 
 			return nil, fmt.Errorf("ONLY: no case begins with %s; make quick lists all in %s", name, listFile)
 		}
 	}
-	for _, subject := range s.subjects {
-		if !slices.ContainsFunc(known, func(c testCase) bool { return c.subject == subject }) {
-			return nil, fmt.Errorf("ONLY: %[1]s has no sample; use make test-all ONLY=%[1]s", subject)
-		}
-	}
-	return chosen, nil
+	return lists.Filter(chosen, s.part.has), nil
 }

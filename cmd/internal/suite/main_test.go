@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +10,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // toyTests note each run of a case in the file $TOY/ran. A file $TOY/NAME makes a case fail once with its text.
@@ -23,7 +24,7 @@ func TestUnit(t *testing.T) {}
 func TestSlow(t *testing.T) {
 	for _, name := range []string{"a", "b(it's)", "c"} {
 		t.Run(name, func(t *testing.T) {
-			if testing.Short() { t.Skip("slow") }
+			if os.Getenv("ETCDPLAY_SLOW") == "" { t.Skip("slow") }
 			t.Chdir(os.Getenv("TOY"))
 			ran, _ := os.ReadFile("ran")
 			os.WriteFile("ran", append(ran, name[0]), 0o600)
@@ -57,9 +58,7 @@ func (s *screen) Write(p []byte) (int, error) {
 
 // newToy returns a folder that has the module m with toyTests.
 func newToy(t *testing.T) string {
-	if testing.Short() {
-		t.Skip("compiles a module")
-	}
+	conntest.SkipSlow(t, "compiles a module")
 	dir := t.TempDir()
 	t.Setenv("ETCDPLAY_SEED", "")
 	t.Setenv("TOY", dir)
@@ -82,7 +81,7 @@ func TestExploreStopsAndReports(t *testing.T) {
 	s := &suite{tier: explore, duration: 3 * time.Second, jobs: 1, out: out}
 	openToy(t, s, dir, "toy/TestSlow/a")
 	err := s.run(t.Context())
-	want := regexp.MustCompile(`(?s)FAIL +make test SEED=\d+ ONLY='toy/TestSlow/a'.*library: \d+ of \d+ \(100 %\) cured.* 1 failed`)
+	want := regexp.MustCompile(`(?s)FAIL +make test-all ONLY='toy/TestSlow/a' SEED=\d+.*library: \d+ of \d+ \(100 %\) cured.* 1 failed`)
 	if err == nil || !want.MatchString(out.String()) {
 		t.Errorf("got %v, want a failure and %s in\n%s", err, want, out)
 	}
@@ -96,14 +95,10 @@ func TestRuns(t *testing.T) {
 		ok                                      bool
 	}{
 		{what: "an interruption", interrupt: "toy/TestSlow/a\n", ran: "a", prints: "1 passed, 0 failed"},
-		{what: "going on", file: "b", text: "3 keys are missing", ran: "bc", prints: `make test-all SEED=435623 ONLY='toy/TestSlow/b(it'\''s)'`},
-		{what: "a failure stays", prints: "2 passed, 1 failed"},
-		{what: "its command", seed: fixedSeed, only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
-		{what: "other docs", file: "m/README.md", prints: "3 passed, 0 failed", ok: true},
-		{what: "tests of another package", file: "m/other/more_test.go", text: "package other", prints: "3 passed, 0 failed", ok: true},
-		{what: "its own tests", file: "m/toy/more_test.go", text: "package toy", ran: "abc", ok: true},
-		{what: "another seed", seed: "8", ran: "abc", ok: true},
-		{what: "other code", file: "m/toy/toy.go", text: "package toy", only: "toy/", ran: "abc", prints: "4 passed, 0 failed", ok: true},
+		{what: "a failure", file: "b", text: "3 keys are missing", ran: "abc", prints: `make test-all ONLY='toy/TestSlow/b(it'\''s)'`},
+		{what: "its command", only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
+		{what: "another seed", seed: "8", file: "a", text: "3 keys are missing", ran: "abc", prints: "ONLY='toy/TestSlow/a' SEED=8"},
+		{what: "a package", file: "m/toy/toy.go", text: "package toy", only: "toy/", ran: "abc", prints: "4 passed, 0 failed", ok: true},
 		{what: "a time-out", file: "c", text: "context deadline exceeded", only: "toy/TestSlow/c", ran: "c", prints: "0 passed, 1 failed"},
 		{what: "a failed set-up", file: "c", text: "no hosts", only: "toy/TestSlow/c", ran: "cc", prints: "retried   make", ok: true},
 		{what: "a wrong name", only: "toy/TestSlow/d"},
@@ -129,17 +124,19 @@ func TestRuns(t *testing.T) {
 	}
 }
 
-func TestNothingIsKeptAfterAnEdit(t *testing.T) {
-	s := &suite{tier: testAll, jobs: 1, out: io.Discard}
-	must(t, s.open(t.TempDir(), ""))
-	s.cache = t.TempDir()
-	cases := []testCase{{group: unitTests, dir: "before"}, {group: unitTests, dir: "after"}}
-	for _, c := range cases {
-		s.keepResult(result{testCase: c, Outcome: failed})
-		must(t, os.WriteFile(filepath.Join(s.root, "new.go"), nil, 0o600))
-	}
-	if kept, _ := s.splitKept(cases); len(kept) != 1 || kept[0].dir != "before" {
-		t.Errorf("got %v, want only the first", kept)
+func TestDigestFollowsTheProgram(t *testing.T) {
+	for file, wantChange := range map[string]bool{
+		"a/a.go": true, "playbooks/a.hcl": true, "a/a_test.go": false, "a/testdata/a.txtar": false, "docs/a.md": false,
+	} {
+		files := fstest.MapFS{"go.mod": {}}
+		before, err := readDigest(files)
+		must(t, err)
+		files[file] = &fstest.MapFile{}
+		after, err := readDigest(files)
+		must(t, err)
+		if got := before != after; got != wantChange {
+			t.Errorf("%s changes the digest: got %t, want %t", file, got, wantChange)
+		}
 	}
 }
 

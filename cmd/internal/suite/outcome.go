@@ -23,13 +23,12 @@ const (
 )
 
 type result struct {
-	testCase    `json:"-"`
+	testCase
 	Outcome     outcome
 	Took        time.Duration
 	IsSecondTry bool   // the set-up of the first has failed
 	Repeat      string // the command
 	Output      string
-	isKept      bool // from an earlier run
 }
 
 func count(results []result, outcomes ...outcome) int {

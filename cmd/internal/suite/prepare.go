@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcdplay/etcdplay/cmd/dist/program"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -37,37 +36,16 @@ func (s *suite) runCommand(ctx context.Context, name string, args ...string) err
 	return nil
 }
 
-// buildProgram makes etcdplay where programtest.Program looks for it, unless it is there. kind is plain, or a
-// build tag.
-func (s *suite) buildProgram(kind string) error {
-	file := filepath.Join(s.programs, kind, "etcdplay")
-	if _, err := os.Stat(file); err == nil {
-		return os.Chtimes(s.programs, time.Now(), time.Now())
-	}
-	target := program.Target{LDFlags: "-s -w", Flags: []string{"-buildvcs=false"}}
-	if kind != "plain" {
-		target.Tags = []string{kind}
-	}
-	beside := fmt.Sprint(file, ".", os.Getpid())
-	if err := program.Build(s.root, beside, target); err != nil {
-		return err
-	}
-	if now, err := readDigests(os.DirFS(s.root)); err != nil || now.program != s.digests.program {
-		return errors.Join(errors.New("the program was edited while it was built; begin again"), err, os.Remove(beside))
-	}
-	return os.Rename(beside, file)
-}
-
 // prepare makes the tools, programs and test binaries of the cases. That is done before the first cluster starts,
 // since etcd's timers suffer beside a compiler.
 func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 	var tools, dirs []string
 	kills := false
 	for _, c := range cases {
-		if tools = append(tools, c.tools...); c.dir != "" {
+		if tools = append(tools, c.listTools()...); c.dir != "" {
 			dirs = append(dirs, c.dir)
 		}
-		kills = kills || slices.Contains([]string{"killtest", "fleettest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs"}, c.subject)
+		kills = kills || slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs"}, c.subject)
 	}
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())
@@ -85,7 +63,7 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 	}
 	for _, dir := range lists.Union(dirs) {
 		work.Go(func() error {
-			return s.runCommand(ctx, "go", slices.Concat([]string{"test", "-c", "-ldflags=-s -w", "-o", s.findBinary(dir)}, testFlags, []string{"./" + dir})...)
+			return s.runCommand(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", s.findBinary(dir), "./"+dir)
 		})
 	}
 	return errors.Join(work.Wait(), ctx.Err())
@@ -95,11 +73,11 @@ func (s *suite) findBinary(dir string) string {
 	return filepath.Join(s.root, ".cache", "tests", dir+".test")
 }
 
-// listVariables returns what cases get in their environment.
-func (s *suite) listVariables() []string {
-	env := []string{"GOGC=", "ETCDPLAY_PROGRAMS=" + s.programs}
-	if s.tier == testAll {
-		env = append(env, "ETCDPLAY_MATRIX=all", "ETCDPLAY_LARGE=1")
+// listVariables returns what a case gets in its environment.
+func (s *suite) listVariables(c testCase) []string {
+	env := []string{"GOGC=", "ETCDPLAY_SLOW=1", "ETCDPLAY_PROGRAMS=" + s.programs, "ETCDPLAY_SEED=" + s.findSeed(c)}
+	if c.subject == "large" {
+		env = append(env, "ETCDPLAY_LARGE=1")
 	}
 	for name, file := range map[string]string{
 		"ETCDS": "etcd", "VERSITYGW": "versitygw/versitygw", "NFPM": "nfpm/nfpm", "LAB": "lab", "LAB_PATRONI": "lab/patroni",

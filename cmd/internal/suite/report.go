@@ -65,24 +65,19 @@ func (s *suite) printReport(results []result, took time.Duration) {
 	}
 	s.printRates(results)
 	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(table, "subject\tpassed\tfailed\tset-up failed\tmissed\tskipped\tnot run\tfrom earlier runs\tsum of times\t")
+	fmt.Fprintln(table, "subject\tpassed\tfailed\tset-up failed\tmissed\tskipped\tnot run\tsum of times\t")
 	for _, subject := range listSubjects() {
 		of := ofSubject(results, subject)
-		kept, sum := 0, time.Duration(0)
+		var sum time.Duration
 		for _, r := range of {
-			if sum += r.Took; r.isKept {
-				kept++
-			}
+			sum += r.Took
 		}
 		if len(of) > 0 {
-			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%v\t\n", subject, count(of, passed), count(of, failed), count(of, noSetUp),
-				count(of, missed), count(of, skipped), count(of, ""), kept, sum.Round(time.Second))
+			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%v\t\n", subject, count(of, passed), count(of, failed), count(of, noSetUp),
+				count(of, missed), count(of, skipped), count(of, ""), sum.Round(time.Second))
 		}
 	}
 	_ = table.Flush() // nobody could read of it
-	fmt.Fprintf(s.out, "\nmake %s took %v. Seed %s, digest %s.\n", s.tier, took.Round(time.Second), s.seed, s.digests.program)
-	if s.tier == testAll {
-		fmt.Fprintf(s.out, "The results are kept in %s\n", s.findResults())
-	}
+	fmt.Fprintf(s.out, "\nmake %s took %v.\n", s.tier, took.Round(time.Second))
 	fmt.Fprintf(s.out, "%d passed, %d failed, %d skipped\n", count(results, passed), count(results, failed, noSetUp), count(results, skipped))
 }

@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// testFlags are those of every test binary. With one set, each package is compiled once.
-var testFlags = []string{"-vet=off", "-tags=faultinject"}
-
 // listPackages returns the folders that have tests, by import path.
 func (s *suite) listPackages(ctx context.Context, wanted func(dir string) bool) (map[string]string, error) {
 	cmd := s.command(ctx, "go", "list", "-e", "-find", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Module.Path}} {{.ImportPath}}{{end}}", "./...")
@@ -37,7 +34,7 @@ type event struct {
 	Elapsed                            float64
 }
 
-// runUnits runs the tests of the selection's packages with -short and without tools. It returns their
+// runUnits runs the tests of the selection's packages as a plain go test does. It returns their
 // results, and as cases all that was skipped without the attribute no-case.
 func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCase, err error) {
 	dirs, err := s.listPackages(ctx, s.needsPackage)
@@ -45,7 +42,7 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 		return nil, nil, err
 	}
 	// Many packages wait more than they compute.
-	args := slices.Concat([]string{"test", "-json", "-short", fmt.Sprint("-p=", s.jobs)}, testFlags, slices.Sorted(maps.Keys(dirs)))
+	args := slices.Concat([]string{"test", "-json", "-vet=off", fmt.Sprint("-p=", s.jobs)}, slices.Sorted(maps.Keys(dirs)))
 	cmd := s.command(ctx, "go", args...)
 	cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool { return strings.HasPrefix(v, "ETCDPLAY_") })
 	cmd.Env, cmd.Stderr = append(cmd.Env, "ETCDPLAY_PROGRAMS="+s.programs), s.out

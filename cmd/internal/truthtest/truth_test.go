@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -42,9 +43,7 @@ func TestPlansAreTrue(t *testing.T) {
 	for number := range clusters {
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			t.Parallel()
-			if testing.Short() {
-				t.Skip("starts a cluster")
-			}
+			conntest.SkipSlow(t, "starts a cluster")
 			c := newCluster(t, number)
 			for n := 1; n <= casesEach; n++ {
 				c.try(n)

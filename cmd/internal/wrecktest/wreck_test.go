@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -74,9 +75,7 @@ func testEffect(t *testing.T, exe string, f fault, release string) {
 	if !ok {
 		t.Fatal("the test does not know its effect")
 	}
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	b := &box{T: t, exe: exe, state: t.TempDir()}
 	up := []string{"sandbox", "up", "--etcd", programtest.Etcd(t, release), "--members", fmt.Sprint(max(f.MinMembers, e.members))}
 	if sample.Draw(t, "debian", 2) == 0 {

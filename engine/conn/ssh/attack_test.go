@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // attackedFolder is a folder of another user, who does all the time what can be done
@@ -89,7 +90,7 @@ func TestSwappedFolder(t *testing.T) {
 	})
 	defer stop()
 	n := 25
-	if testing.Short() {
+	if !conntest.WantsSlow() {
 		n = 5
 	}
 	for i := range n {
@@ -125,7 +126,7 @@ func TestSwappedFile(t *testing.T) {
 	})
 	defer stop()
 	n := 25
-	if testing.Short() {
+	if !conntest.WantsSlow() {
 		n = 5
 	}
 	swapped := 0

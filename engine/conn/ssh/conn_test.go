@@ -14,6 +14,7 @@ import (
 // TestConnection holds both transports to the suite of all connections, one of them on a
 // host without perl, which renames folders where there is one.
 func TestConnection(t *testing.T) {
+	conntest.SkipSlow(t, "takes the whole suite through sshd")
 	t.Parallel()
 	for _, transport := range []string{"native", "openssh"} {
 		t.Run(transport, func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 )
 
@@ -204,7 +205,7 @@ func TestCutInUpload(t *testing.T) {
 	path := filepath.Join(dir, "file")
 	for _, size := range []int{1 << 10, 8 << 20} {
 		offsets := 64
-		if testing.Short() {
+		if !conntest.WantsSlow() {
 			offsets = 8
 		}
 		data := make([]byte, size)

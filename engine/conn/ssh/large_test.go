@@ -12,14 +12,13 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // TestCutInLargeUpload cuts uploads of the size of a snapshot, for which the host
 // takes other programs than for small files.
 func TestCutInLargeUpload(t *testing.T) {
-	if testing.Short() {
-		t.Skip("sends some hundred MiB")
-	}
+	conntest.SkipSlow(t, "sends some hundred MiB")
 	t.Parallel()
 	h, p := openFaultyHost(t)
 	dir := t.TempDir()

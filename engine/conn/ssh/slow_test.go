@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // A line of 50 kbit/s on which every answer takes half a second is slow, and not
 // broken: each change happens once and says so, and an upload takes as long as it
 // takes.
 func TestSlowLine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a slow line")
-	}
+	conntest.SkipSlow(t, "waits for a slow line")
 	t.Parallel()
 	h, p := openFaultyHost(t)
 	dir := t.TempDir()

@@ -116,12 +116,13 @@ func wantLocked(t *testing.T, err error, lost bool, user string) {
 // TestLeaseOneWins begins engines at the same moment, with hosts that overlap in one at
 // least: one gets all of its hosts, and every other one is told that it works.
 func TestLeaseOneWins(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
 		synctest.Test(t, func(t *testing.T) {
 			hosts := newLineHosts()
 			sets := []string{"abcd", "ba", "cab", "bd", "b"}
-			rand.Shuffle(len(sets), func(i, j int) { sets[i], sets[j] = sets[j], sets[i] })
-			sets = sets[:2+rand.IntN(4)]
+			random.Shuffle(len(sets), func(i, j int) { sets[i], sets[j] = sets[j], sets[i] })
+			sets = sets[:2+random.IntN(4)]
 			engines, errs := make([]*operator, len(sets)), make([]error, len(sets))
 			var all, refused sync.WaitGroup
 			refused.Add(len(sets) - 1)

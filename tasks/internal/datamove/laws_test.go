@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
@@ -19,9 +20,7 @@ func TestMain(m *testing.M) { sandboxtest.Main(m) }
 
 // TestLaws prepares a directory, moves the data of a genuine member there, and moves it back.
 func TestLaws(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a sandbox, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts a sandbox")
 	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 1})
 	if err != nil {
 		t.Fatal(err)

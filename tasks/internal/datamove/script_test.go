@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
 // disks is a host with the data directories /a and /b. /a has the data at first.
@@ -82,9 +84,7 @@ func killBefore(n int) string {
 
 // TestScriptKilled kills a move and both kinds of way back before each change, and then goes on in either direction.
 func TestScriptKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs the script some hundred times")
-	}
+	conntest.SkipSlow(t, "runs the script some hundred times")
 	for name, c := range map[string]struct{ from, to, current string }{
 		"forward":          {"a", "b", "first"},
 		"back unchanged":   {"b", "a", "first"},

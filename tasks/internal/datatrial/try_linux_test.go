@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -78,9 +79,7 @@ func TestKilledTrialIsRemoved(t *testing.T) {
 
 // TestGenuineEtcd has each version judge its own data. Under root, that data belongs to another user.
 func TestGenuineEtcd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	for _, version := range []string{"3.4", "3.5", "3.6", "3.7"} {
 		binary, err := os.ReadFile(filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), version, "etcd"))
 		if err != nil {

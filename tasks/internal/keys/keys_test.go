@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
@@ -170,9 +171,7 @@ func TestValuesStayUntilTheRunEnds(t *testing.T) {
 
 // startCluster returns a cluster of one member, and a client. A quota of zero is the default.
 func startCluster(t *testing.T, quota int64) (engine.Look, *clientv3.Client) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	ctx, must := t.Context(), checkOn(t)
 	box, err := sandbox.Up(ctx, sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 1, Quota: quota})
 	must(nil, err)

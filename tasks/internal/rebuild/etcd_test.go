@@ -34,12 +34,10 @@ func must(t testing.TB, err error) {
 
 // findRelease returns the directory with the binaries of a release, such as 3.6.
 func findRelease(t testing.TB, release string) string {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	dir := filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), release)
 	if _, err := os.Stat(filepath.Join(dir, "etcd")); os.Getenv("ETCDPLAY_ETCDS") == "" || err != nil {
-		conntest.Skip(t, "ETCDPLAY_ETCDS has no etcd "+release+"; make test sets it")
+		conntest.Skip(t, "ETCDPLAY_ETCDS has no etcd "+release+"; make test-all sets it")
 	}
 	return dir
 }

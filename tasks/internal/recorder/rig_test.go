@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -50,9 +51,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	t.Parallel()
 	r := &rig{T: t, dir: t.TempDir(), files: map[segment.Name][]byte{}}
 	r.startCluster()

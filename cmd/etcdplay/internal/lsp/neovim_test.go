@@ -17,9 +17,7 @@ func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
 
 // TestNeovim edits a copy of a shipped playbook in a genuine editor, which has the set-up of the docs.
 func TestNeovim(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the program")
-	}
+	conntest.SkipSlow(t, "builds the program")
 	if _, err := exec.LookPath("nvim"); err != nil {
 		conntest.Skip(t, "Neovim is not installed")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/playbooks"
 )
 
@@ -24,9 +25,7 @@ func TestSomePrefixes(t *testing.T) {
 func TestAllPrefixes(t *testing.T) {
 	for _, name := range listSources() {
 		t.Run("file="+strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
-			if testing.Short() {
-				t.Skip("checks the file at thousands of lengths")
-			}
+			conntest.SkipSlow(t, "checks the file at thousands of lengths")
 			t.Parallel()
 			tryPrefixes(t, name, 0, 1)
 		})

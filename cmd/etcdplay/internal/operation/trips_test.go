@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -26,9 +27,7 @@ func TestMain(m *testing.M) { sandboxtest.Main(m) }
 // TestTrips counts the round trips that wait for each other, as farLine describes. With -v it prints them all.
 // Nothing is remembered at first, so check and the plans also read how etcd is installed.
 func TestTrips(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 3})
 	if err != nil {
 		t.Fatal(err)

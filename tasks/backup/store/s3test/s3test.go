@@ -68,7 +68,7 @@ type Server struct {
 func New(t testing.TB, o Options) *Server {
 	t.Helper()
 	if os.Getenv(Variable) == "" {
-		conntest.Skip(t, Variable+" is not set; make test sets it")
+		conntest.Skip(t, Variable+" is not set; make test-all sets it")
 	}
 	s, err := Start(o)
 	if err != nil {

@@ -14,14 +14,13 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // TestLog reads the log of a genuine etcd, which has several files and snapshots.
 func TestLog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd, which takes longer than -short allows")
-	}
+	conntest.SkipSlow(t, "starts etcd")
 	segment, dir := wal.SegmentSizeBytes, t.TempDir()
 	wal.SegmentSizeBytes = 200_000
 	t.Cleanup(func() { wal.SegmentSizeBytes = segment })
