@@ -144,7 +144,7 @@ func TestFunctions(t *testing.T) {
 		{`etcd::tls_flags({ ca_file = "/ca", client_cert_auth = true, peer_client_cert_auth = false, key_file = null })`, `{ client-cert-auth = "true", trusted-ca-file = "/ca" }`},
 		{`etcd::tls_flags({ cacert = "/ca" })`, `error: Invalid value for "server_tls" parameter: there is no TLS setting "cacert"`},
 		{`etcd::tls_flags({ ca_file = true })`, `error: Invalid value for "server_tls" parameter: ca_file: a string is needed, and this is a bool`},
-		{`etcd::upgrade_path(["3.6.16"], "3.6", [])`, `[]`},
+		{`etcd::upgrade_path(["3.6.18"], "3.6", [])`, `[]`},
 		{`etcd::upgrade_path(["3.6.16"], "3.5.35", [])`, `error: Invalid value for "to" parameter: 3.5.35 is older than 3.6.16`},
 		{`etcd::upgrade_path(["3.5.9"], "3.6.16", ["3.5.20"])`, `error: Invalid value for "via" parameter: the step from 3.5.20 to 3.6 is not safe`},
 		{`etcd::upgrade_path(["3.5.9", null], "3.6.16", [])`, `error: Invalid value for "running" parameter: an element is null`},

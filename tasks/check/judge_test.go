@@ -392,12 +392,12 @@ func TestJudge(t *testing.T) {
 		}, want: "note data-not-compared cluster"},
 		"data not given": {change: func(f *fixture) { f.Data = &etcd.Comparison{Revision: 7, Equal: true, Missing: []string{"3"}} }, want: "note data-not-compared c"},
 		"mixed patches": {
-			change: func(f *fixture) { f.Cluster.Members[0].Version = "3.7.2" },
-			want:   "note versions-differ cluster", cause: "3.7.2 on a; 3.7.3 on b and c",
+			change: func(f *fixture) { f.Cluster.Members[0].Version = "3.7.6" },
+			want:   "note versions-differ cluster", cause: "3.7.5 on b and c; 3.7.6 on a",
 		},
 		"mixed releases": {
-			change: func(f *fixture) { f.Cluster.Members[0].Version = "3.6.16" },
-			want:   "warning versions-differ cluster", command: "etcdplay run upgrade --var to=3.7.3",
+			change: func(f *fixture) { f.Cluster.Members[0].Version = "3.6.18" },
+			want:   "warning versions-differ cluster", command: "etcdplay run upgrade --var to=3.7.5",
 		},
 		"an old release": {
 			members: 1, change: func(f *fixture) { f.Cluster.Members[0].Version = "3.5.1" },
@@ -618,14 +618,17 @@ func (f *fixture) addClocks(d time.Duration) {
 // TestVersions has the worst known fault of releases.
 func TestVersions(t *testing.T) {
 	for release, want := range map[string]string{
-		"3.7.3": "", "3.7.1": "", "3.6.16": "", "3.6.14": "", "3.5.35": "", "3.5.33": "", "3.8.0-alpha.0": "",
-		"3.7.0":   "warning version-insecure|Upgrade to 3.7.3",
-		"3.6.4":   "warning version-loses-data|Upgrade to 3.6.16",
-		"3.5.32":  "warning version-insecure|Upgrade to 3.5.35",
-		"3.5.25":  "warning version-insecure|Upgrade to 3.5.35",
-		"3.5.2":   "critical version-loses-data|Upgrade to 3.5.35",
-		"3.4.45":  "warning version-ended|Upgrade to 3.5.35",
-		"3.4.20":  "warning version-loses-data|Upgrade to 3.5.35",
+		"3.7.5": "", "3.6.18": "", "3.5.37": "", "3.8.0-alpha.0": "",
+		"3.7.1":   "note version-loses-data|Upgrade to 3.7.5",
+		"3.6.14":  "note version-loses-data|Upgrade to 3.6.18",
+		"3.5.33":  "note version-loses-data|Upgrade to 3.5.37",
+		"3.7.0":   "warning version-insecure|Upgrade to 3.7.5",
+		"3.6.4":   "warning version-loses-data|Upgrade to 3.6.18",
+		"3.5.32":  "warning version-insecure|Upgrade to 3.5.37",
+		"3.5.25":  "warning version-insecure|Upgrade to 3.5.37",
+		"3.5.2":   "critical version-loses-data|Upgrade to 3.5.37",
+		"3.4.45":  "warning version-ended|Upgrade to 3.5.37",
+		"3.4.20":  "warning version-loses-data|Upgrade to 3.5.37",
 		"3.3.27":  "warning version-ended|Upgrade to the newest patch version first",
 		"unknown": "",
 	} {

@@ -28,7 +28,7 @@ import (
 )
 
 // TestFailures holds that a job that fails leaves a cluster that survives a reboot. Each job gets its bad input,
-// and each of its changing tasks fails once, in a new cluster; a sample takes one task. All hosts reboot after the run,
+// and one of its changing tasks fails, in a new cluster; with ETCDPLAY_KILLS=all, each does. All hosts reboot after the run,
 // and again after its abort. Every member has to return, unless the run has removed or masked it, and says so.
 func TestFailures(t *testing.T) {
 	t.Parallel()
@@ -47,7 +47,7 @@ func TestFailures(t *testing.T) {
 				return
 			}
 			tasks := slices.Sorted(maps.Keys(changes))
-			for _, n := range sample.Points(t, map[bool]int{false: 1, true: len(tasks)}[sample.TakesAll()], len(tasks)) {
+			for _, n := range sample.Points(t, 1, len(tasks)) {
 				rounds := changes[tasks[n-1]]
 				address := rounds[sample.Draw(t, tasks[n-1], len(rounds))]
 				t.Run(strings.NewReplacer("task.", "", "/", ".").Replace(tasks[n-1]), func(t *testing.T) {

@@ -126,7 +126,7 @@ func TestRuns(t *testing.T) {
 
 func TestDigestFollowsTheProgram(t *testing.T) {
 	for file, wantChange := range map[string]bool{
-		"a/a.go": true, "playbooks/a.hcl": true, "a/a_test.go": false, "a/testdata/a.txtar": false, "docs/a.md": false,
+		"a/a.go": true, "playbooks/a.hcl": true, "a/a_test.go": false, "a/testdata/a.txtar": false, "README.md": false,
 	} {
 		files := fstest.MapFS{"go.mod": {}}
 		before, err := readDigest(files)

@@ -23,7 +23,7 @@ func Healthy(n int, now time.Time) facts.Facts {
 		id := fmt.Sprint(i + 1)
 		client, peer := "https://"+address+":2379", "https://"+address+":2380"
 		f.Cluster.Members = append(f.Cluster.Members, world.Member{
-			ID: id, Name: name, Host: name, PeerURLs: []string{peer}, ClientURLs: []string{client}, Health: world.Healthy, Standing: world.Serves, Version: "3.7.3",
+			ID: id, Name: name, Host: name, PeerURLs: []string{peer}, ClientURLs: []string{client}, Health: world.Healthy, Standing: world.Serves, Version: "3.7.5",
 		})
 		shown := etcd.Certificate{URL: client, Names: address, Until: now.AddDate(1, 0, 0), Authority: "CN=ca", AuthorityUntil: now.AddDate(9, 0, 0)}
 		toPeers := shown
