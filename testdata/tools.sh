@@ -37,6 +37,7 @@ make_temporal() {
 
 make_rclone() { mkdir "$to" && (cd "$to" && apt-get download rclone && dpkg-deb -x rclone_*.deb .); }
 make_rootfs() { lab/rootfs.sh "$to"; }
+make_trixie() { lab/rootfs.sh "$to" trixie sudo-rs,rust-coreutils,gawk; } # Debian 13
 make_patroni() { lab/layer.sh "$links/lab/rootfs" "$to" patroni python3-etcd postgresql; }
 # The lab's hosts are containers themselves: they have no overlay mounts, cgroup controllers or keyring to give away.
 make_podman() {
@@ -88,7 +89,7 @@ for tool; do
 	etcd-3.4) provide etcd etcd ;;
 	temporal | rclone) provide "$tool" ;;
 	temporal-server) provide "$tool" temporal ;;
-	lab/rootfs)
+	lab/rootfs | lab/trixie)
 		[ "$(id -u)" = 0 ] || { echo "only root can boot the hosts of the lab" >&2 && exit 1; }
 		provide "$tool" "${rootfs[@]}"
 		;;

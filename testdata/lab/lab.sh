@@ -90,6 +90,7 @@ boot() { # LAB HOST
 		join_cgroups "$ns"
 		[ ! -e "$dir/disk" ] || join_blkio "$ns"
 		[ ${#more[@]} = 0 ] || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+		grep -q '^12' "$dir/root/etc/debian_version" || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 # its systemd refuses cgroup v1
 		[ ! -e "$dir/root/usr/sbin/dockerd" ] || export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
 		exec setsid systemd-nspawn --quiet --keep-unit --register=no --boot --console=pipe --link-journal=no \
 			--network-namespace-path="/run/netns/$ns" --bind-ro="$(cat "$lab/etcd"):/opt/etcd" \

@@ -3,6 +3,7 @@
 # folder $1: Debian with systemd, sshd, sudo, ca-certificates (with openssl, as on
 # most installations) and etcd's packages. When it is complete, $1/.complete has
 # the hash of what it was made by: what has changed since is made anew.
+# $2 is the Debian release, and $3 further packages with commas between them.
 set -euo pipefail
 to=$1
 here=$(cd "$(dirname "$0")" && pwd)
@@ -18,8 +19,8 @@ fi
 rm -rf --one-file-system "$to"
 
 mmdebstrap --quiet --variant=minbase --mode=root \
-	--include=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,etcd-server,etcd-client,tcsh \
-	bookworm "$to" 9>&-
+	--include=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,etcd-server,etcd-client,tcsh"${3:+,$3}" \
+	"${2:-bookworm}" "$to" 9>&-
 
 # What is no use in a container, or would start a cluster of its own.
 for unit in etcd.service etcd2.service systemd-networkd.service systemd-resolved.service systemd-timesyncd.service \
