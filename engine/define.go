@@ -107,6 +107,8 @@ type taskImpl interface {
 	plan(p Planning, args cty.Value, s State) (Planned, cty.Value)
 	prepares() bool
 	prepare(ctx context.Context, l Look, args cty.Value)
+	mayLose() bool
+	loses(ctx context.Context, l Look, args cty.Value, w *world.World) Loss
 	prechecks() bool
 	precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error
 	footprint(ctx context.Context, l Look, args cty.Value, s State) Footprint

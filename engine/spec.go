@@ -109,6 +109,10 @@ type Spec[A, S, R any] struct {
 	// host, which is as it was before the plan. Nil means: only the files in its diffs.
 	Footprint func(ctx context.Context, l Look, a A, s S) Footprint
 
+	// Loses finds data that the cluster as a whole loses by the change. The run asks for its typed confirmation at
+	// the start, whatever the playbook asks. It is called in a plan, and again before Guard. The hosts are as they
+	// really are, w is the model, and arguments that are not known yet are zero.
+	Loses func(ctx context.Context, l Look, a A, w *world.World) Loss
 	// Guard says whether the change is safe. It is pure, and called with the
 	// world as surveyed a moment before (in a plan: with the model).
 	Guard func(host string, a A, s S, w *world.World) world.Verdict

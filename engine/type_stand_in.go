@@ -51,6 +51,8 @@ type standIn struct {
 
 func (standIn) observe(context.Context, Look, cty.Value) (State, error) { return State{}, nil }
 
+func (standIn) mayLose() bool { return false }
+
 func (standIn) waits() bool { return false }
 
 func (t standIn) report(args cty.Value, _ State) cty.Value { return t.unobserved(args) }

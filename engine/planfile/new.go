@@ -53,7 +53,7 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		Invocation: o.Invocation, StateDir: o.StateDir, Inventory: pr.Inventory, Templates: pr.Templates, Changes: pr.Changes, Read: pr.Read,
 		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts,
 	}
-	plan.Headline = runs.Headline{Text: w.scrub.String(p.Headline.Text), WayBack: w.scrub.String(p.Headline.WayBack)}
+	plan.Headline = runs.Headline{Text: w.scrub.String(p.Headline.Text), WayBack: w.scrub.String(p.Headline.WayBack), Loses: w.scrub.String(p.Headline.Loses)}
 	plan.Invocation.Vars = lists.Map(o.Invocation.Vars, w.scrub.Known) // they are used again, so only what is certainly a secret is removed
 	for _, in := range pr.Inputs {
 		sensitive := in.Sensitive || in.Value.ContainsMarked()

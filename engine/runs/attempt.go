@@ -311,6 +311,14 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 			return cty.NilVal, err
 		}
 	}
+	hasAsked, err := x.checkLoss(ctx, look)
+	if err != nil {
+		return cty.NilVal, err
+	}
+	if hasAsked { // so the observation is out of date
+		look.Quiet = x.endQuiet()
+		return x.makeChange(ctx, host, look)
+	}
 	verdict, budget, err := x.checkGuard(ctx, state)
 	if err == nil {
 		err = x.guardProbe(&verdict)

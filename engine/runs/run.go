@@ -33,7 +33,9 @@ import (
 func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOptions) Outcome {
 	r := newRunner(p, env, opts.Stop, opts.Scrub)
 	r.acceptDrift = opts.AcceptDrift
+	r.past.Head.ConfirmsLosses = true
 	if plan != nil {
+		r.past.Head.Losses = plan.Losses
 		r.planned = map[string]*Entry{}
 		for i := range plan.Entries {
 			r.planned[plan.Entries[i].Address] = &plan.Entries[i]
@@ -87,6 +89,7 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return release, err
 	}
 	head.PlanHash, head.Approvals = opts.PlanHash, opts.Approvals
+	head.ConfirmsLosses, head.Losses = true, r.past.Head.Losses
 	r.journal.Mirror = r.env.Fleet.Mirror
 	if head.Fleet, head.Mirrored = r.env.Fleet.ID, r.env.Fleet.Mirror != nil; head.Mirrored {
 		for i := range head.Inputs {

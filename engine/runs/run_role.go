@@ -71,22 +71,22 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 }
 
 // askOperator asks the operator a question and records the answer under key.
-func (x *taskRun) askOperator(ctx context.Context, key string, q Question) (history.AnswerLine, error) {
-	if x.env.Ask == nil {
+func (r *runner) askOperator(ctx context.Context, key string, q Question) (history.AnswerLine, error) {
+	if r.env.Ask == nil {
 		return history.AnswerLine{}, fmt.Errorf("this question needs an answer, and there is no terminal: %s", q.Text)
 	}
-	if err := x.record(history.AskLine{T: "ask", Task: x.address, Question: x.scrub.String(q.Text), Typed: x.scrub.String(q.Typed), At: x.env.now()}); err != nil {
+	if err := r.record(history.AskLine{T: "ask", Task: q.Address, Question: r.scrub.String(q.Text), Typed: r.scrub.String(q.Typed), At: r.env.now()}); err != nil {
 		return history.AnswerLine{}, err
 	}
-	answer, yes, err := x.env.Ask(ctx, q)
+	answer, yes, err := r.env.Ask(ctx, q)
 	if err != nil {
 		return history.AnswerLine{}, err
 	}
 	a := history.AnswerLine{
-		T: "answer", Task: key, Question: q.Text, Answer: x.scrub.String(answer),
-		Yes: yes, By: x.by, At: x.env.now(),
+		T: "answer", Task: key, Question: q.Text, Answer: r.scrub.String(answer),
+		Yes: yes, By: r.by, At: r.env.now(),
 	}
-	return a, x.record(a)
+	return a, r.record(a)
 }
 
 // runCall runs the called playbook. It shares the run, the journal and the model with this

@@ -47,7 +47,8 @@ type runner struct {
 	past             *history.State // from the lines of earlier processes
 	skipsHooks       bool
 	hooks            hookRuns
-	first            sync.Map // by address, the *observe.Observation that was begun before its task; nil once the task has begun
+	confirming       sync.Mutex // the rounds of a parallel task ask about a loss only once
+	first            sync.Map   // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
 	mu       sync.Mutex
 	journal  *journal.Journal
@@ -219,6 +220,11 @@ func (r *runner) run(ctx context.Context) Outcome {
 	r.emit(Event{Kind: RunStart, Message: r.program.Name})
 	w := runWalk{runner: r, program: r.program}
 	s := evaluate.NewScope(r.env.Identity)
+	for _, loss := range r.past.Head.Losses {
+		if _, err := r.confirmLoss(ctx, loss); err != nil {
+			return r.finish(nil, err)
+		}
+	}
 	if r.past.ProcessCount == 0 { // else open tasks are settled before any host is taken over
 		r.env.access().Preconnect(ctx, r.program)
 		ahead, cancel := context.WithCancel(ctx)

@@ -20,7 +20,7 @@ func cleanLine(text string) string {
 // content of files is cleaned by diffLines.
 func cleanPlan(plan *runs.Plan) *runs.Plan {
 	c := *plan
-	c.Headline = runs.Headline{Text: cleanLine(c.Headline.Text), WayBack: cleanLine(c.Headline.WayBack)}
+	c.Headline = runs.Headline{Text: cleanLine(c.Headline.Text), WayBack: cleanLine(c.Headline.WayBack), Loses: cleanLine(c.Headline.Loses)}
 	c.Entries = slices.Clone(plan.Entries)
 	for i := range c.Entries {
 		e := &c.Entries[i]

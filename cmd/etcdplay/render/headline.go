@@ -72,6 +72,9 @@ func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 		return nil
 	}
 	facts := []Fact{{"Will", will}}
+	if text := plan.Headline.Loses; text != "" {
+		facts = append(facts, Fact{"Loses", []string{text}})
+	}
 	if text := describeTolerance(plan); text != "" {
 		facts = append(facts, Fact{"Tolerates", []string{text}})
 	}

@@ -34,6 +34,9 @@ type runLine struct {
 	PlanHash   string              `json:"plan_hash,omitempty"`
 	Approvals  []Approval          `json:"approvals,omitempty"` // of that plan
 	Key        []byte              `json:"key"`                 // for the hashes of sensitive inputs
+	// ConfirmsLosses is false in the runs of releases that knew no engine.Loss. Losses are those of the plan.
+	ConfirmsLosses bool          `json:"confirms_losses,omitempty"`
+	Losses         []engine.Loss `json:"losses,omitempty"`
 }
 
 type playbookLine struct {

@@ -18,6 +18,8 @@ type Headline struct {
 	// Text is what the run does, followed by its restarts and what clients notice; or why it has nothing to do.
 	Text    string `json:"text"`
 	WayBack string `json:"way_back,omitempty"`
+	// Loses is what the task types say that the cluster loses. A playbook cannot change that text.
+	Loses string `json:"loses,omitempty"`
 }
 
 // planHeadline evaluates the playbook's headline. A mistake in it is a warning: the run does not depend on it.

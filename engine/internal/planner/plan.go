@@ -24,7 +24,8 @@ type Plan struct {
 	Entries  []Entry         // in the order in which they would run
 	Outputs  []PlannedOutput
 	Counts   Counts
-	Headline Headline // zero if the playbook states none, and for the rest of a past run
+	Headline Headline      // zero if the playbook states none, and for the rest of a past run
+	Losses   []engine.Loss // that are certain, and that the operator has yet to confirm
 	// Failed is the first thing that would stop the run: a condition that does not hold,
 	// a refusal, an unreachable host. Entries ends there.
 	Failed engine.Diagnostics
@@ -149,6 +150,7 @@ type Entry struct {
 
 	Definition *engine.Type // the type that Type names; nil for a phase, and in a plan that was read from a file
 
+	loss      engine.Loss
 	hooks     hookMoment
 	probe     engine.StartProbe
 	managed   []managedFile

@@ -128,6 +128,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if err := m.planHooks(ctx); err != nil {
 		return nil, err
 	}
+	m.listLosses()
 	m.warnOfLogouts(ctx)
 	m.warnOfManagedFiles()
 	m.warnOfUnusedTemplates()

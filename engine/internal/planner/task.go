@@ -60,6 +60,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if err := w.planFolders(ctx, t, e, s, args, state); err != nil {
 			return cty.NilVal, err
 		}
+		w.planLoss(ctx, t, e, s, args)
 		if e.Verdict.Stops && certain && evaluate.HasHealthyVoter(&w.world.Cluster, e.Host) {
 			during := w.world.WithStopped(append([]string{e.Host}, w.alongside...)).Cluster.Budget()
 			e.During = &during

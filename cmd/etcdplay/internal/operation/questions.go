@@ -48,6 +48,11 @@ func (op *Operation) checkAnswers(plan *runs.Plan) error {
 	if op.site.Ask != nil || op.Rehearsal || op.Abort {
 		return nil
 	}
+	for _, loss := range plan.Losses {
+		if !slices.Contains(op.Confirm, loss.Typed) {
+			return exit.Usagef("", "%s. Nothing was done.", typedAnswerNeeded("The loss of "+loss.What, loss.Typed))
+		}
+	}
 	for _, e := range plan.Entries {
 		if e.Role != engine.Confirm || e.Skipped || e.Perhaps || e.Recorded {
 			continue
