@@ -23,6 +23,7 @@ locals {
   files_problems = { for name, r in task.store : name => coalesce(r.files_problem, "") if r.status == "ok" }
   lack_files     = [for name, why in local.files_problems : name if why != "" && !task.store[name].has_files]
   files_problem  = join("; ", distinct(compact(values(local.files_problems))))
+  lacks          = [for text in compact([task.save.warning]) : "WARNING: ${text}."]
 }
 
 phase "snapshot" {
@@ -98,10 +99,10 @@ output "total_keys" {
 }
 
 output "warnings" {
-  value = distinct([
+  value = distinct(concat(local.lacks, [
     for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: `etcdplay plan restore-keys --cluster ${cluster.name} --var prefix=`" if r.warning != "" && r.warning != null
-  ])
-  description = "A warning if the backup is empty, or much smaller than the one before it."
+  ]))
+  description = "A warning if the backup is empty, is much smaller than the one before it, or lacks v2 keys."
 }
 
 output "rebuild" {

@@ -21,11 +21,6 @@ variable "survivor" {
   description = "The member whose data is kept."
 
   validation {
-    condition     = cluster.api == 2
-    error_message = "Cluster ${cluster.name} uses the v${cluster.api} API. This playbook is for the v2 API (api = 2 in the inventory's cluster). Restore v3 data from a snapshot."
-  }
-
-  validation {
     condition     = contains(cluster.members[*].name, var.survivor.name)
     error_message = "${var.survivor.name} is not a member of cluster ${cluster.name} in the inventory: ${join(", ", cluster.members[*].name)}."
   }
@@ -45,6 +40,7 @@ locals {
 phase "survey" {
   description = "Find out which members are left, and which has the latest data."
 
+  include "force-new-cluster-v2/applies" {}
   task "etcd2_members" "before" { endpoints = local.endpoints }
   task "etcd2_health" "before_health" {}
   include "force-new-cluster-v2/checks" {}

@@ -7,11 +7,6 @@ playbook "join-member-v2" {
 variable "new" {
   type        = host
   description = "The host to add as a member. It must be in the inventory and have etcd installed."
-
-  validation {
-    condition     = cluster.api == 2
-    error_message = "Cluster ${cluster.name} uses the v${cluster.api} API. Use join-member instead."
-  }
 }
 
 include "endpoints" {}

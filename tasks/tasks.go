@@ -32,6 +32,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/datamove"
 	"github.com/etcdplay/etcdplay/tasks/internal/keys"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 	"github.com/etcdplay/etcdplay/tasks/network"
 	"github.com/etcdplay/etcdplay/tasks/program"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
@@ -78,12 +79,9 @@ func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	return etcd.HasSimpleTokens(ctx, l, c)
 }
 
-// Survey reads the state of the cluster, over the API that the inventory names.
+// Survey reads the state of the cluster.
 func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluster {
-	if l.Cluster.API == 2 {
-		return etcd2.Survey(ctx, l, endpoints)
-	}
-	c := etcd.Survey(ctx, l, endpoints)
+	c := survey.Cluster(ctx, l, endpoints)
 	lineage.NoteSurvey(l.Kept, c)
 	return c
 }

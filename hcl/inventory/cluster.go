@@ -33,7 +33,7 @@ func clusterFields() []field {
 		{name: "members", ty: cty.List(cty.String), required: true, doc: "The names of the hosts that run the members. Playbooks work on them in this order."},
 		{name: "id", ty: cty.String, check: checkClusterID, def: "any", doc: "The cluster ID, in hex. If it is set, etcdplay refuses to work on a cluster with another ID."},
 		{name: "token", ty: cty.String, check: checkToken, def: "read from the members; else etcd-cluster", doc: "The initial cluster token."},
-		{name: "api", ty: cty.Number, def: "3", doc: "The version of the etcd API to use: 2 or 3."},
+		{name: "api", ty: cty.Number, def: "3", doc: "2 if the credentials are those of the v2 API, else 3. All playbooks work with both, and etcdplay finds v2 keys by itself."},
 		{name: "scheme", ty: cty.String, enum: []string{"http", "https"}, def: "read from the members; https if the cluster has a block tls or server_tls; else http", doc: "The scheme of the URLs that etcdplay derives from the addresses of the hosts. URLs in the inventory have their own."},
 		{name: "layout", ty: cty.String, enum: []string{"etcd-member", "debian", "other"}, def: "read from the members; else etcd-member", doc: "Where the settings of the members are: etcd-member for a drop-in, as on Container Linux; debian for an environment file, as in the Debian package; other for any other place, such as the unit itself or a configuration file."},
 		{name: "unit", ty: cty.String, kind: engine.UnitName, check: checkService, def: "the unit that runs etcd on the hosts; else etcd-member.service, with other layouts etcd.service", doc: "The systemd service that runs a member, or etcd.static-pod under kubeadm."},

@@ -67,6 +67,11 @@ func FindEphemeralData(ctx context.Context, l engine.Look, hosts []string) []Fin
 	return listFindings(diagnose.JudgeEphemeralData(facts.Facts{Hosts: gather.ReadEphemeral(ctx, l, hosts)}))
 }
 
+// FindV2Keys returns only the finding with the code v2-keys, if the cluster at these endpoints has it.
+func FindV2Keys(ctx context.Context, l engine.Look, endpoints []string) []Finding {
+	return listFindings(diagnose.JudgeV2Keys(facts.Facts{LiveV2Keys: gather.ReadV2Keys(ctx, l, endpoints)}))
+}
+
 func judge(f facts.Facts) Report {
 	d := diagnose.Judge(f)
 	slices.SortStableFunc(d.Findings, compareFindings)

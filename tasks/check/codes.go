@@ -97,6 +97,7 @@ var codes = []Code{
 	{"requests-slow", "Requests are slow, and no figure that was measured explains why.", "etcdGRPCRequestsSlow"},
 	{"version-blocks-upgrade", "This etcd version has a known bug that affects the upgrade to the next minor version. A later patch version fixes it.", ""},
 	{"database-fragmented", "Most of a database file is unused. Only a defragmentation frees that disk space.", "etcdDatabaseHighFragmentationRatio"},
+	{"v2-keys", "The cluster has keys of the v2 API. No snapshot or backup contains them, and etcd 3.6 has no v2 API.", ""},
 	{"simple-tokens", "Authentication is on, with etcd's default tokens. A member forgets them when it restarts, and its clients have to authenticate again.", ""},
 	{"auth-off", "The inventory has credentials, but authentication is off, as after the restore of an older backup. Every client can read and write everything.", ""},
 	{"http-open", "The members serve clients with http and https on the same port. Whoever reaches it needs no certificate.", ""},

@@ -363,7 +363,6 @@ func TestNoTestRequestsToBrokenCluster(t *testing.T) {
 		"healthy":           {func(*fixture) {}, true},
 		"a member is down":  {func(f *fixture) { f.stop(2) }, false},
 		"an incomplete WAL": {func(f *fixture) { f.Hosts[0].WALLacksWrites = true }, false},
-		"the v2 API":        {func(f *fixture) { f.Client.API = 2 }, false},
 	} {
 		f := healthy(3)
 		c.change(&f)

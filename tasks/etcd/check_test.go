@@ -48,7 +48,7 @@ func TestAccess(t *testing.T) {
 		want    string
 	}{
 		{"no endpoints", engine.Cluster{API: 3}, Reach{}, "there are no endpoints"},
-		{"API 2", engine.Cluster{API: 2, Endpoints: []string{"http://h:1"}}, Reach{}, "use the etcd2_* types"},
+
 		{"no file", engine.Cluster{Endpoints: []string{"http://h:1"}, TLS: engine.TLS{CAFile: "/no/such"}}, Reach{}, "client certificates: open /no/such"},
 		{"no password", engine.Cluster{Endpoints: []string{"http://h:1"}, Auth: engine.Auth{Username: "root"}}, Reach{}, "neither password_env nor password_file"},
 		{"unset", engine.Cluster{Endpoints: []string{"http://h:1"}, Auth: engine.Auth{Username: "root", PasswordEnv: "EMPTY"}}, Reach{}, "environment variable EMPTY, which is not set"},

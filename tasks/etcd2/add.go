@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -98,7 +97,7 @@ func applyAdd(ctx context.Context, h engine.Hands, acc *access, a addArgs, s lis
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
-	post := changeRequest{http.MethodPost, "/v2/members", urlsBody{a.PeerURLs}}
+	post := newAddition(a.PeerURLs)
 	l, err := acc.sendUntilTaken(ctx, s, post, settle, func(now listing) bool { return now.FindAdded(s.List, a.addition()) != nil })
 	if err != nil {
 		return memberlist.AddResults{}, err

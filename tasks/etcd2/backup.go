@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 func backupType() *engine.Type {
@@ -98,36 +99,11 @@ func observeBackup(ctx context.Context, l engine.Look, a backupArgs) (s backupSt
 	return s, s.findEtcdctl(ctx, l.Host, a)
 }
 
-// etcdctlPaths are the paths at which etcdctl is looked for.
-var etcdctlPaths = []string{"/opt/bin/etcdctl", "/usr/local/bin/etcdctl", "/usr/bin/etcdctl", "/opt/etcd/etcdctl"}
-
-// findEtcdctl looks for an etcdctl that supports API 2, and whether it can back up the
-// keys of API 3 as well.
+// findEtcdctl looks for an etcdctl that can back up v2 data.
 func (s *backupState) findEtcdctl(ctx context.Context, r conn.Reader, a backupArgs) error {
-	places := etcdctlPaths
-	if a.Etcdctl != nil {
-		places = []string{*a.Etcdctl}
-	}
-	s.Searched = strings.Join(places, ", ")
-	for _, p := range places {
-		if _, err := r.Stat(ctx, p); errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		help, err := r.Query(ctx, conn.Command{Argv: []string{p, "backup", "--help"}, Env: map[string]string{"ETCDCTL_API": "2"}})
-		if err != nil {
-			return err
-		}
-		text := string(help.Stdout) + string(help.Stderr)
-		if !strings.Contains(text, "--backup-dir") {
-			s.Problem = p + " has no backup command: it is from etcd 3.6 or later, or not etcdctl"
-			continue
-		}
-		s.Etcdctl, s.Problem, s.WithV3 = p, "", strings.Contains(text, "--with-v3")
-		return nil
-	}
-	return nil
+	found, err := v2data.FindEtcdctl(ctx, r, a.Etcdctl)
+	s.Etcdctl, s.WithV3, s.Problem, s.Searched = found.Path, found.WithV3, found.Problem, found.Searched
+	return err
 }
 
 func planBackup(p engine.Planning, a backupArgs, s backupState) (engine.Planned, backupResults) {

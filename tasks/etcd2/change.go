@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
@@ -35,7 +37,8 @@ func observeList[A any](ctx context.Context, acc *access, _ A) (listing, error) 
 // changeRequest is the HTTP request of a membership change.
 type changeRequest struct {
 	method, path string
-	body         any // nil, or sent as JSON
+	body         any                                                     // nil, or sent as JSON
+	overV3       func(context.Context, etcdserverpb.ClusterClient) error // the same change
 }
 
 // urlsBody is the body of an addition and of an update.
@@ -88,6 +91,9 @@ func (a *access) sendUntilTaken(ctx context.Context, before listing, r changeReq
 func (a *access) sendChange(ctx context.Context, before listing, r changeRequest) error {
 	ctx, cancel := a.elections.Within(ctx, changeRequestTimeout, a.look, a.endpoints)
 	defer cancel()
+	if session := a.openV3(ctx); session != nil {
+		return sendOverV3(ctx, session, before.Endpoint, r)
+	}
 	_, err := a.request(ctx, r.method, before.Endpoint, r.path, r.body, nil)
 	return err
 }

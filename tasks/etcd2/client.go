@@ -51,9 +51,6 @@ func newAccess(l engine.Look, r Reach) (*access, error) {
 	if len(a.endpoints) == 0 {
 		a.endpoints = l.Cluster.Endpoints
 	}
-	if r.API == nil && l.Cluster.API == 3 {
-		return nil, errors.New("the inventory says that the cluster uses the v3 API, but this type uses the v2 API; use the etcd_* types, or write api = 2 into the inventory's cluster block")
-	}
 	if len(a.endpoints) == 0 {
 		return nil, errors.New("there are no endpoints, neither in the task nor in the inventory's cluster block")
 	}

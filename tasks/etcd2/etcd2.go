@@ -32,7 +32,7 @@ func Types() []*engine.Type {
 // to etcd takes them.
 type Reach struct {
 	Endpoints []string  `play:"endpoints,url" default:"cluster.endpoints" doc:"Client URLs of the cluster. One reachable endpoint is enough."`
-	API       *int      `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 2. The types for the v3 API are etcd_*."`
+	API       *int      `play:"api" default:"2" doc:"The version of etcd's API; has to be 2. The types for the v3 API are etcd_*."`
 	Via       *etcd.Via `play:"via" default:"as in the inventory" doc:"The host from which the endpoints are reached."`
 }
 

@@ -11,11 +11,15 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 func forceNewClusterType() *engine.Type {
@@ -26,7 +30,7 @@ func forceNewClusterType() *engine.Type {
 			"stopped on the other hosts, because they would otherwise form a second cluster. Remove the settings afterwards in an always block, before adding members.",
 		Effect: engine.Destroy, Where: engine.OnHost, Timeout: 5 * time.Minute, Surveyed: true, Usual: engine.Usual{Seconds: 3},
 		Check:   func(a forceArgs) error { return a.check() },
-		Observe: observeForce, Plan: planForce, Guard: guardForce, Apply: applyForce,
+		Observe: observeForce, Plan: planForce, Precheck: precheckForce, Guard: guardForce, Apply: applyForce,
 		Settle: settleForce, Verify: verifyForce, Advance: advanceForce,
 	})
 }
@@ -133,6 +137,31 @@ func planForce(p engine.Planning, a forceArgs, s forceState) (engine.Planned, fo
 	planned.Summary = fmt.Sprintf("%s becomes the only member; members %d -> 1, quorum -> 1", name, len(gone)+1)
 	planned.Details = []engine.Detail{{Name: "removed", Value: strings.Join(gone, ", ")}}
 	return planned, r
+}
+
+// precheckForce refuses a member that would not serve the v2 API, over which the new cluster is verified.
+func precheckForce(ctx context.Context, l engine.Look, a forceArgs, _ *world.World) error {
+	if l.Host == nil {
+		return nil
+	}
+	host := l.Host.Name()
+	r, now, err := inspect.ReadStart(ctx, l, host)
+	if err != nil {
+		return err
+	}
+	version, _, _ := now.Next.Version(ctx, r, nil) // "" if it is not known
+	isOff := v2data.IsAPIOff(now.Next)
+	if planned, err := etcdunit.ReadConfiguration(ctx, l.Host, a.Unit, ""); err == nil { // an earlier task may switch it on
+		isOff = isOff && v2data.IsAPIOff(planned.Start())
+	}
+	switch {
+	case !v2data.MayHave(version):
+		return engine.Definite(fmt.Errorf("%s has etcd %s, which has no v2 API. Use %s", host, version, advice.Run("recover-quorum-v3")))
+	case isOff:
+		return engine.Definite(fmt.Errorf("etcd on %s does not serve the v2 API. To keep v2 keys, set ETCD_ENABLE_V2=true there, and restart etcd. "+
+			"If the cluster has no v2 keys, use %s", host, advice.Run("recover-quorum-v3")))
+	}
+	return nil
 }
 
 func guardForce(host string, a forceArgs, s forceState, _ *world.World) world.Verdict {

@@ -72,7 +72,7 @@ func whyNotAtRest(ctx context.Context, r conn.Reader, host string, c engine.Clus
 	if h.IsStopped() && h.Unowned {
 		return h.DescribeUnowned()
 	}
-	if q := quorum.CheckAtRest(h.Evidence(host, c.API)); !q.Holds {
+	if q := quorum.CheckAtRest(h.Evidence(host)); !q.Holds {
 		return q.Text
 	}
 	return ""

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -41,7 +40,7 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 				return removeResults{ID: id, Count: len(s.Members)}, nil
 			}
 			gone := func(now listing) bool { return now.Find(id) == nil }
-			l, err := acc.sendUntilTaken(ctx, s, changeRequest{http.MethodDelete, "/v2/members/" + id, nil}, settle, gone)
+			l, err := acc.sendUntilTaken(ctx, s, newRemoval(id), settle, gone)
 			return removeResults{ID: id, Count: len(l.Members)}, err
 		}),
 		Longer: etcdunit.Longer,

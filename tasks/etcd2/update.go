@@ -3,7 +3,6 @@ package etcd2
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -38,7 +37,7 @@ func memberUpdateType(settle time.Duration) *engine.Type {
 			if s.Has(a.update()) && s.Linear {
 				return s.Updated(a.update(), false), nil
 			}
-			put := changeRequest{http.MethodPut, "/v2/members/" + memberlist.CanonicalID(a.ID), urlsBody{a.PeerURLs}}
+			put := newUpdate(memberlist.CanonicalID(a.ID), a.PeerURLs)
 			_, err := acc.sendUntilTaken(ctx, s, put, settle, func(now listing) bool { return now.Has(a.update()) })
 			return s.Updated(a.update(), true), err
 		}),

@@ -4,18 +4,21 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 // Move renames a file or a directory.
 func Move() *engine.Type {
 	return engine.Define(engine.Spec[moveArgs, moveState, moveResults]{
-		Name: "move", Purpose: engine.MovesData,
+		Name: "move", Purpose: engine.MovesData, Loses: findLossOfMove,
 		Doc: "Renames a file or a directory. It never overwrites and never copies: both paths must be on the same file system, " +
 			"and the new path must not exist. So a move can always be undone. A mount point cannot be renamed. If the member's data " +
 			"directory is a mount point or a symbolic link, its subdirectory member is renamed instead, with the suffix of the new path: /var/lib/etcd/member.old " +
@@ -114,6 +117,21 @@ func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveR
 
 func footprintOfMove(_ context.Context, _ engine.Look, a moveArgs, s moveState) engine.Footprint {
 	return engine.FootprintOf(a.paths(s.Inside))
+}
+
+// findLossOfMove is for a move that takes the last data with v2 keys from the cluster. Even a cluster that serves may
+// lack them: members that start without data can bootstrap an empty one.
+func findLossOfMove(ctx context.Context, l engine.Look, a moveArgs, w *world.World) engine.Loss {
+	takesData := a.From == l.Cluster.DataDir || a.From == path.Join(l.Cluster.DataDir, "member")
+	isOnMember := l.Host != nil && slices.Contains(l.Cluster.Members, l.Host.Name())
+	if !takesData || !isOnMember || w.Cluster.Replaced {
+		return engine.Loss{}
+	}
+	before := w.HalfwayOn(&w.Cluster, func(host string) (unit, dataDir string) {
+		return l.Cluster.On(host).Unit, l.Cluster.On(host).DataDir
+	})
+	givenUp := append(before.Aside, l.Host.Name())
+	return v2data.FindLoss(ctx, l, w.Cluster, givenUp, lists.Without(l.Cluster.Members, givenUp...))
 }
 
 func guardMove(_ string, a moveArgs, s moveState, _ *world.World) (v world.Verdict) {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
@@ -178,7 +179,7 @@ func applyPoint(ctx context.Context, h engine.Hands, a pointArgs, s pointState) 
 	if s.IsSaved {
 		return r, nil
 	}
-	cluster := surveyCluster(ctx, h.Look, endpointsWithout(h.Cluster, a.Lost))
+	cluster := survey.Cluster(ctx, h.Look, endpointsWithout(h.Cluster, a.Lost))
 	if m := cluster.OnHost(h.Host.Name()); m != nil && m.Health == world.Healthy {
 		s.now.Running, s.now.Serving, s.now.Revision = true, true, m.Revision
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcd2"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
+	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 )
 
 // electionTime returns how long a majority of voters must be without a leader before the
@@ -36,16 +36,19 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 	}
 	for begun := time.Now(); ; {
 		surveyed := make(chan world.Cluster, 1)
-		go func() { surveyed <- surveyCluster(ctx, l, endpointsWithout(l.Cluster, a.Lost)) }()
+		go func() { surveyed <- survey.Cluster(ctx, l, endpointsWithout(l.Cluster, a.Lost)) }()
 		s.Hosts, s.Units, err = inspectHosts(ctx, l, a.Lost, true)
 		s.Cluster = <-surveyed
 		if err != nil {
 			return s, err
 		}
+		for i := range s.Hosts {
+			s.Hosts[i].Frozen = s.Hosts[i].Frozen && !a.FrozenMayServe
+		}
 		if others := s.markOthers(l.Cluster, a); len(others) > 0 {
 			s.Cluster = world.Cluster{Why: "all hosts have the data of another cluster, or are lost"}
 			if own := endpointsWithout(l.Cluster, append(others, a.Lost...)); len(own) > 0 {
-				s.Cluster = surveyCluster(ctx, l, own)
+				s.Cluster = survey.Cluster(ctx, l, own)
 			}
 		}
 		markUnstarted(ctx, l, s.Cluster.Members)
@@ -90,7 +93,7 @@ func markUnstarted(ctx context.Context, l engine.Look, members []world.Member) {
 
 // markStalled judges each etcd that runs by its data, if nothing else decides.
 func (s observation) markStalled(ctx context.Context, l engine.Look) {
-	if l.Cluster.API == 2 || s.Cluster.Refused || s.quorumState() != world.QuorumUnknown {
+	if s.Cluster.Refused || s.quorumState() != world.QuorumUnknown {
 		return
 	}
 	data := lists.Map(s.readOpenData(ctx, l), func(d Holdings) quorum.OpenData { return d.ForQuorum() })
@@ -112,14 +115,6 @@ func (s observation) readOpenData(ctx context.Context, l engine.Look) []Holdings
 	}
 	wg.Wait()
 	return data
-}
-
-// surveyCluster reads the state of the cluster, over the API that the inventory names.
-func surveyCluster(ctx context.Context, l engine.Look, endpoints []string) world.Cluster {
-	if l.Cluster.API == 2 {
-		return etcd2.Survey(ctx, l, endpoints)
-	}
-	return etcd.Survey(ctx, l, endpoints)
 }
 
 func (s observation) quorumState() world.QuorumState {

@@ -35,8 +35,9 @@ func Remains() *engine.Type {
 type clusterArgs struct {
 	Lost []string `play:"lost" doc:"Names of hosts that are permanently lost. etcdplay does not log in there, but checks whether a member answers at their peer URLs." default:"none"`
 
-	Survivor    string `play:"survivor" doc:"The name of a host whose data is that of the cluster. It counts only if the inventory has no id." default:"none"`
-	EvenIfOther bool   `play:"even_if_other" doc:"Count an etcd that runs on the data of another cluster as down. Without the inventory's id and a survivor, the cluster is that of most hosts' data." default:"false"`
+	Survivor       string `play:"survivor" doc:"The name of a host whose data is that of the cluster. It counts only if the inventory has no id." default:"none"`
+	EvenIfOther    bool   `play:"even_if_other" doc:"Count an etcd that runs on the data of another cluster as down. Without the inventory's id and a survivor, the cluster is that of most hosts' data." default:"false"`
+	FrozenMayServe bool   `play:"frozen_may_serve" doc:"Count an etcd that a signal or its cgroup has frozen as one that may serve again at any moment." default:"false"`
 }
 
 type clusterResults struct {
@@ -244,7 +245,7 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	if err != nil {
 		return observation, err
 	}
-	*b = h.Evidence(b.Host, l.Cluster.API)
+	*b = h.Evidence(b.Host)
 	b.Ours = ok && m.Run == l.RunID
 	if errors.Is(h.Unread, engine.ErrImagined) {
 		return observation, h.Unread

@@ -53,8 +53,9 @@ type saveResults struct {
 	ClusterID string `play:"cluster_id" doc:"The ID of the cluster, hex."`
 	MemberID  string `play:"member_id" doc:"The ID of the member, hex."`
 
-	AuthEnabled bool `play:"auth_enabled" doc:"Whether authentication is enabled in the snapshot."`
-	Kubernetes  bool `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix."`
+	AuthEnabled bool   `play:"auth_enabled" doc:"Whether authentication is enabled in the snapshot."`
+	Kubernetes  bool   `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix."`
+	Warning     string `play:"warning" doc:"How many keys of the v2 API the snapshot lacks; empty if the cluster is not seen to have any."`
 }
 
 type saveState struct {
@@ -65,6 +66,7 @@ type saveState struct {
 	Record *Record `json:"record"`
 	// Members are those to save, in the order in which they are tried.
 	Members []memberToSave `json:"members"`
+	V2Keys  int            `json:"v2_keys,omitempty"` // that the cluster has, and no snapshot
 }
 
 // isSaved reports whether this run has saved the snapshot. It compares the record and the
@@ -83,6 +85,7 @@ func (s saveState) results(a saveArgs) saveResults {
 	if c := s.Record; c != nil {
 		r = c.results()
 	}
+	r.Warning = s.describeV2Keys()
 	return r
 }
 
@@ -118,7 +121,8 @@ func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, e
 		}
 	}
 	if !s.isSaved(a) {
-		s.Members, err = membersToSave(ctx, l, a)
+		err = s.findMembers(ctx, l, a)
+		s.notePlanWarning(l)
 		if err == nil && l.Host != nil {
 			_, err = findFilesOnHost(ctx, l)
 		}
@@ -163,7 +167,10 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 	planned := engine.Planned{
 		Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + " from " + from,
 		Action:  engine.Action{Do: "save a snapshot of", Whom: "cluster " + p.Cluster.Name},
-		Unknown: []string{"sha256", "size", "hash", "revision", "total_keys", "version", "cluster_id", "member_id", "auth_enabled", "kubernetes"},
+		Unknown: []string{"sha256", "size", "hash", "revision", "total_keys", "version", "cluster_id", "member_id", "auth_enabled", "kubernetes", "warning"},
+	}
+	if s.V2Keys > 0 {
+		planned.Warnings = engine.Diagnostics{s.warnOfV2Keys()}
 	}
 	for _, m := range p.World.Cluster.Lacking() {
 		if a.Endpoint != nil && slices.Contains(m.ClientURLs, *a.Endpoint) {
@@ -214,6 +221,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 	if s.isSaved(a) {
 		return s.results(a), nil
 	}
+	s.warnUnlessPlanHas(h.Look)
 	save := func(ctx context.Context, q saveRequest) (Record, error) {
 		q.LineTrial, q.Relay = lineTrial, relayThroughHost(h.Look, q.Source.Endpoint)
 		r, err := saveSnapshot(ctx, "", q, h.Dial, h.Progress, readPagesApart)
@@ -240,7 +248,8 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 	if err == nil && r.Size >= memo.Large {
 		noteChecked(h.Look, memo.Stamp(ctx, h.Host, a.Path), r.Contents)
 	}
-	return r.results(), err
+	s.Record = &r
+	return s.results(a), err
 }
 
 // settleSave reads the whole file again: the save is done only if the file matches its
@@ -257,6 +266,7 @@ func settleSave(ctx context.Context, l engine.Look, a saveArgs, before saveState
 		if errors.As(err, &said) || (err == nil && c.SHA256 != s.Record.SHA256) {
 			return engine.Conflict, saveResults{}, nil
 		}
+		s.V2Keys = before.V2Keys
 		return engine.Done, s.results(a), err
 	case s.Target.Exists && !before.Target.Exists:
 		return engine.Conflict, saveResults{}, nil

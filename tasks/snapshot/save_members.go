@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 // memberToSave is a member that a snapshot can be taken of.
@@ -29,21 +30,23 @@ func (m memberToSave) String() string {
 	return fmt.Sprintf("%s (%s)", m.Name, m.Kind)
 }
 
-// membersToSave returns the member that the task names, or all that have complete data, in the
-// order in which to try them.
-func membersToSave(ctx context.Context, l engine.Look, a saveArgs) ([]memberToSave, error) {
+// findMembers sets the member that the task names, or all that have complete data, and counts their v2 keys.
+func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) error {
 	if a.Endpoint != nil {
-		return []memberToSave{{Endpoint: *a.Endpoint}}, nil
+		s.Members = []memberToSave{{Endpoint: *a.Endpoint}}
+		s.V2Keys = v2data.CountLive(ctx, l, etcd.Survey(ctx, l, []string{*a.Endpoint}))
+		return nil
 	}
 	c := etcd.Survey(ctx, l, l.Cluster.Endpoints)
 	if !c.Known {
-		return nil, etcd.UnheardError(c)
+		return etcd.UnheardError(c)
 	}
-	members := healthyMembers(c, ptr.Or(a.Prefer, ""))
-	if len(members) == 0 {
-		return nil, fmt.Errorf("%s. To save what one member has, run snapshot-v3 with --var stale_ok=true", noHealthyMember(c))
+	s.Members = healthyMembers(c, ptr.Or(a.Prefer, ""))
+	if len(s.Members) == 0 {
+		return fmt.Errorf("%s. To save what one member has, run snapshot-v3 with --var stale_ok=true", noHealthyMember(c))
 	}
-	return members, nil
+	s.V2Keys = v2data.CountLive(ctx, l, c)
+	return nil
 }
 
 // healthyMembers returns the members with complete data: the one on the preferred host first, then

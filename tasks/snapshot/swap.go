@@ -11,10 +11,12 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 // Swap replaces a member's data directory with a restored one.
@@ -25,12 +27,12 @@ func Swap() *engine.Type {
 			"cluster with a new one, so it is refused unless no member of the old cluster runs or can start: on each host of " +
 			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A WAL outside the " +
 			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
-			"DATA_DIR/member.NAME: then only its directory member is replaced.",
+			"DATA_DIR/member.NAME: then only its directory member is replaced. If the old cluster has v2 keys, the run needs the typed confirmation \"lose the v2 keys\".",
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.75}, Aside: []string{"aside", "aside_log"},
 		Check: checkSwap, Observe: observeSwap, Plan: planSwap, Guard: guardSwap, Apply: applySwap,
 		Settle: settleSwap, Verify: verifySwap, Advance: advanceSwap,
-		Footprint: footprintOfSwap,
+		Footprint: footprintOfSwap, Loses: findLossOfSwap,
 	})
 }
 
@@ -198,6 +200,14 @@ func planSwap(p engine.Planning, a swapArgs, s swapState) (engine.Planned, swapR
 		planned.Unknown = []string{"aside", "aside_log"}
 	}
 	return planned, r
+}
+
+// findLossOfSwap is for the first swap of a restore, which ends the old cluster on all hosts.
+func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) engine.Loss {
+	if w.Cluster.Replaced {
+		return engine.Loss{}
+	}
+	return v2data.FindLoss(ctx, l, w.Cluster, lists.Without(l.Cluster.Members, a.Lost...), nil)
 }
 
 func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Verdict) {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 // undoType returns a host to its restore point.
@@ -26,7 +27,7 @@ func undoType() *engine.Type {
 		Usual: engine.Usual{Seconds: 1}, Aside: []string{"kept_data", "kept_wal", "kept_settings"},
 		Check:   func(a undoArgs) error { return checkRunID(a.Run) },
 		Observe: observeUndo, Plan: planUndo, Footprint: footprintOfUndo, Guard: guardUndo, Apply: applyUndo,
-		Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
+		Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo, Loses: findLossOfUndo,
 	})
 }
 
@@ -111,6 +112,18 @@ func footprintOfUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoState
 	f := engine.FootprintOf(append([]string{l.Cluster.DataDir, s.own.data.path, s.own.wal.path}, s.Results.Files...)...)
 	f.Rewrites = s.Results.Files
 	return f
+}
+
+// findLossOfUndo finds the v2 keys that clients have written to the restored cluster. They do not raise its revision.
+func findLossOfUndo(ctx context.Context, l engine.Look, a undoArgs, w *world.World) engine.Loss {
+	if l.Host == nil {
+		return engine.Loss{}
+	}
+	marker, isRestored, err := readMarker(ctx, l.Host, l.Cluster.DataDir)
+	if err != nil || !isRestored || marker.Run != a.Run { // the task's observation reports the error
+		return engine.Loss{}
+	}
+	return v2data.FindLoss(ctx, l, w.Cluster, []string{l.Host.Name()}, nil)
 }
 
 func guardUndo(_ string, _ undoArgs, s undoState, _ *world.World) world.Verdict { return s.verdict }

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 )
 
 // undoCheckType finds out whether a restore can be undone.
@@ -63,7 +64,7 @@ func checkRunID(run string) error {
 
 func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (undoCheckResults, error) {
 	l.Cluster.ID = "" // either cluster may answer
-	cluster := surveyCluster(ctx, l, lists.Union(endpointsWithout(l.Cluster, a.Lost), a.Endpoints))
+	cluster := survey.Cluster(ctx, l, lists.Union(endpointsWithout(l.Cluster, a.Lost), a.Endpoints))
 	hosts, err := readRestoredHosts(ctx, l, a.Run, a.Lost)
 	if err != nil {
 		return undoCheckResults{}, err

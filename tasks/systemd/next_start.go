@@ -79,7 +79,7 @@ func readNextStart(ctx context.Context, r conn.Reader, unit string, u conn.Unit,
 // readClusterVersion asks for the version that the members have agreed on, if all that answer are newer than n. It does
 // not ask without a quorum: the answer would be a guess, and could refuse the start that a half-upgraded cluster needs.
 func (n *nextStart) readClusterVersion(ctx context.Context, l engine.Look) {
-	if n.Version == "" || l.Cluster.API == 2 {
+	if n.Version == "" {
 		return
 	}
 	c := recallCluster(ctx, l)

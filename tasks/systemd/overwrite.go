@@ -46,7 +46,7 @@ func findRisk(ctx context.Context, l engine.Look, start etcdunit.Start) (r *over
 	if set, _ := start.DataDir(); path.IsAbs(set.Value) && !start.GuessesDataDir() {
 		dir = path.Clean(set.Value)
 	}
-	if l.Cluster.API == 2 || dir == "" || lineage.HasServed(l.Kept, l.Host.Name()) {
+	if dir == "" || lineage.HasServed(l.Kept, l.Host.Name()) {
 		return nil, nil
 	}
 	top, member := conn.Glance{What: conn.Stat, Path: dir}, conn.Glance{What: conn.Stat, Path: path.Join(dir, "member")}

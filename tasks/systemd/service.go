@@ -62,9 +62,6 @@ type serviceResults struct {
 }
 
 func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r serviceResults, err error) {
-	if l.Cluster.API == 2 {
-		return r, errors.New("etcd_service needs the v3 API, but the inventory selects the v2 API")
-	}
 	if err := etcd.CheckCredentials(l.Cluster); err != nil {
 		return r, engine.Tag(err, conn.ErrRefused)
 	}

@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -28,13 +26,11 @@ func (f *findings) findManager(ctx context.Context, r conn.Reader) (managed bool
 
 // dataDir is what is in the directories of a member.
 type dataDir struct {
-	dir       string
-	log       string // the directory of the log
-	program   string // the file of etcd; "" if it is not known, as for a container
-	size      int64  // of the database, in bytes
-	snapshots []string
-	segments  []string // the files of the log
-	proxy     bool     // there is also a directory of a v2 proxy
+	dir     string
+	log     string // the directory of the log
+	program string // the file of etcd; "" if it is not known, as for a container
+	size    int64  // of the database, in bytes
+	proxy   bool   // there is also a directory of a v2 proxy
 }
 
 func (d dataDir) snapshotDir() string { return path.Join(d.dir, "member/snap") }
@@ -55,17 +51,14 @@ func observeData(ctx context.Context, r conn.Reader, start etcdunit.Start, known
 		d.program = program
 	}
 	db, proxy := &conn.Glance{What: conn.Stat, Path: d.database()}, &conn.Glance{What: conn.Stat, Path: path.Join(d.dir, "proxy")}
-	snapshots, segments := &conn.Glance{What: conn.ReadDir, Path: d.snapshotDir()}, &conn.Glance{What: conn.ReadDir, Path: d.log}
-	conn.LookAt(ctx, r, db, proxy, snapshots, segments)
-	if err := cmp.Or(db.Err, snapshots.Err, segments.Err); err != nil {
-		return d, fmt.Errorf("the data of the member cannot be read: %w", err)
+	conn.LookAt(ctx, r, db, proxy)
+	if db.Err != nil {
+		return d, fmt.Errorf("the data of the member cannot be read: %w", db.Err)
 	}
 	if d.proxy = proxy.Err == nil; !d.proxy && !errors.Is(proxy.Err, fs.ErrNotExist) {
 		return d, proxy.Err
 	}
 	d.size = db.Info.Size
-	pathOf := func(i conn.Info) string { return i.Path }
-	d.snapshots, d.segments = lists.Map(snapshots.Infos, pathOf), lists.Map(segments.Infos, pathOf)
 	return d, nil
 }
 

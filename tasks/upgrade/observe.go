@@ -14,8 +14,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, err error) {
@@ -110,12 +112,12 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 	case runsV3Store:
 		return nil
 	}
-	store, err := readAPI2(ctx, l.Host, data, l.Say)
+	store, err := v2data.Read(ctx, l.Host, v2data.Dirs{Data: data.dir, WAL: data.log})
 	if err != nil {
 		return err
 	}
 	f.judgeAPI2(store, data)
-	f.findMembers(a.Member, a.Members, db, store.voters, slices.ContainsFunc(way, repairsMembers))
+	f.findMembers(a.Member, a.Members, db, store.Voters, slices.ContainsFunc(way, repairsMembers))
 	return nil
 }
 
@@ -133,9 +135,8 @@ func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etc
 // findOldRequests looks for what 3.7.0 to 3.7.3 end with at their start: any request of API 2 after the newest
 // raft snapshot. Until 3.5, each start of a member writes one.
 func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data dataDir) error {
-	newest := data.newestSnapshot()
-	found, err := findRequests(ctx, r, segmentsFrom(data.segments, newest.index), newest.index)
-	if found.any {
+	hasRequests, err := v2data.HasRequests(ctx, r, v2data.Dirs{Data: data.dir, WAL: data.log})
+	if hasRequests {
 		f.ClearLog = true
 		f.addNote("etcd 3.7 would not start, since the WAL in %s still has entries that etcd 3.5 wrote. A new raft snapshot fixes this", data.dir)
 	}
@@ -143,20 +144,24 @@ func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data data
 }
 
 // judgeAPI2 says what has to be done about data of API 2, which 3.6 refuses.
-func (f *findings) judgeAPI2(store api2, data dataDir) {
-	if store.Count > 0 {
-		names := strings.Join(store.Keys, ", ")
-		if more := store.Count - len(store.Keys); more > 0 {
+func (f *findings) judgeAPI2(store v2data.Content, data dataDir) {
+	if store.Visible > 0 {
+		names := strings.Join(store.Examples, ", ")
+		if more := store.Visible - len(store.Examples); more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
 		f.addProblem("etcd 3.6 would not start, since %s has v2 API keys: %s. If clients still need them, move them to the v3 API first. "+
 			"Then delete them with ETCDCTL_API=2 etcdctl rm --recursive, for which etcd has to run with --enable-v2", data.dir, names)
 	}
+	if store.Visible == 0 && store.Keys > 0 {
+		f.addProblem("etcd 3.6 would drop %s in %s, which etcdctl does not list because a part of the name begins with an underscore. "+
+			"Move what clients still need to the v3 API, and delete the rest with ETCDCTL_API=2 etcdctl rm --recursive", prose.Count(store.Keys, "hidden v2 key"), data.dir)
+	}
 	if store.Users > 0 {
 		f.addProblem("etcd 3.6 would not start, since %s has v2 API users or roles. "+
 			"Remove them with ETCDCTL_API=2 etcdctl, for which etcd has to run with --enable-v2", data.dir)
 	}
-	if store.Refused && store.Count == 0 && store.Users == 0 {
+	if store.Refused && store.Visible == 0 && store.Users == 0 {
 		f.addNote("etcd 3.6 would not start, since %s still has v2 API requests in its WAL. A new raft snapshot fixes this", data.dir)
 	}
 	f.ClearLog = f.ClearLog || store.Refused

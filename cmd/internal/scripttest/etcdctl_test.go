@@ -28,7 +28,7 @@ func etcdctlCommand(ts *testscript.TestScript, neg bool, args []string) {
 		names = []string{"CA_FILE", "CERT_FILE", "KEY_FILE", "USERNAME"}
 	}
 	env := []string{"ETCDCTL_ENDPOINTS=" + script.ClientURLs(ts, args[1:2])[0]}
-	if args[0] == "3.4" {
+	if args[0] == "3.4" || s.API() == 2 {
 		env = append(env, fmt.Sprintf("ETCDCTL_API=%d", s.API()))
 	}
 	ca, cert, key := s.ClientFiles()

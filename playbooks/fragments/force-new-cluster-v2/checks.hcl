@@ -73,8 +73,9 @@ task "assert" "goes_furthest" {
 # Members that do not answer do not prove that the quorum is lost. This also checks their hosts, and fails if
 # the state is unclear.
 task "etcd_remains" "left" {
-  when = !var.even_if_healthy
-  lost = var.lost[*].name
+  when             = !var.even_if_healthy
+  lost             = var.lost[*].name
+  frozen_may_serve = true
 }
 
 task "assert" "nobody_serves" {

@@ -11,9 +11,9 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-// Evidence returns what the unit and its process prove, for package quorum. name is the host's name, and api the
-// inventory's. ProbePeerPort and quorum.MarkStalled add the rest.
-func (h *Host) Evidence(name string, api int) world.HostEvidence {
+// Evidence returns what the unit and its process prove, for package quorum. name is the host's name.
+// ProbePeerPort and quorum.MarkStalled add the rest.
+func (h *Host) Evidence(name string) world.HostEvidence {
 	cannotStart := h.NoUnit || h.Unit.LoadState == "masked" || h.Unit.Held
 	onlyByDropin := !cannotStart && etcdunit.IsMasked(h.Unit)
 	return world.HostEvidence{
@@ -22,7 +22,7 @@ func (h *Host) Evidence(name string, api int) world.HostEvidence {
 		Running:   !h.IsStopped(),
 		Starting:  h.Unit.ActiveState == "activating",
 		Failing:   h.Restarts(),
-		Frozen:    api != 2 && h.IsFrozen(),
+		Frozen:    h.IsFrozen(),
 		Masked:    cannotStart || onlyByDropin,
 		StaleMask: onlyByDropin && h.Unit.NeedDaemonReload,
 	}

@@ -2,7 +2,6 @@ package keys
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -66,9 +65,6 @@ func checkNoWildcard(prefix string) error {
 
 // openPrefix connects to the inventory's cluster, for the keys below a prefix.
 func openPrefix(ctx context.Context, l engine.Look, prefix string) (*keysource.Cluster, error) {
-	if l.Cluster.API == 2 {
-		return nil, errors.New("this task needs the v3 API, but the inventory selects the v2 API")
-	}
 	session, err := etcd.OpenSession(ctx, l)
 	return &keysource.Cluster{Session: session, Pattern: keyset.Below([]byte(prefix))}, err
 }

@@ -19,6 +19,7 @@ const (
 	RemoveToRejoin // remove the member now, so that the machine can join later
 	Join           // give the machine a member, and set its data aside
 	Rebuild        // make a new cluster of the data that is served
+	Force          // let the machine's member continue alone with its WAL, which keeps v2 keys
 	Recover        // make a new cluster of the machine's database
 	Restore        // make a new cluster of the backup
 )
@@ -41,6 +42,7 @@ var actions = [...]struct {
 	RemoveToRejoin: {"remove the member, to rejoin later", view.removeToRejoin, needsQuorum},
 	Join:           {"join the cluster", view.joinHost, needsQuorum},
 	Rebuild:        {"rebuild from a live snapshot", view.rebuildCluster, needsQuorum},
+	Force:          {"force a new cluster from the WAL", needsOutage, view.forceQuorum},
 	Recover:        {"recover from the database", view.recoverLostWrites, view.recoverQuorum},
 	Restore:        {"restore the backup", view.restoreLostWrites, view.restoreQuorum},
 }
@@ -59,6 +61,8 @@ func yes(reason string) choice { return choice{helps: true, reason: reason} }
 func no(reason string) choice { return choice{reason: reason} }
 
 func needsQuorum(view, *Machine) choice { return no("the cluster has no quorum") }
+
+func needsOutage(view, *Machine) choice { return no("the cluster has a quorum") }
 
 func (v view) choose(a Action, m *Machine) choice {
 	if v.serves {

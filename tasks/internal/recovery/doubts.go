@@ -20,6 +20,9 @@ const (
 	Rival                     // which of two databases with the same revision is right
 	Mistyped                  // whether the inventory is right
 	ServesOthers              // whether members that do not answer here serve other clients
+	DropsV2                   // whether the v2 keys are still needed
+	DropsV3                   // whether the v2 keys are worth the v3 writes that only another source has
+	Unprepared                // see V2Unprepared
 )
 
 // findDoubt holds the burden of proof. It returns what a person has to decide before the step, and why; or Shown and "".
@@ -124,10 +127,10 @@ func (v view) doubtNewCluster(a Action, source *Machine) (Doubt, string) {
 		return Older, "the backup is newer than the best database"
 	case a == Restore && v.hasNewerDatabase(source):
 		return Older, "a member's database is newer than the backup"
-	case a == Recover && v.rival != nil:
+	case (a == Recover || a == Force) && v.rival != nil:
 		return Rival, "two databases conflict, and either may be right"
 	}
-	return Shown, ""
+	return v.doubtV2(a, source)
 }
 
 func needsHostFixed(m *Machine) bool { return m.Host != Usable && m.Host != Absent }

@@ -87,7 +87,7 @@ func (s State) apply(step Step) State {
 			m.renew(revision, applied)
 		case Rebuild:
 			next.renewAll(revision)
-		case Recover, Restore:
+		case Force, Recover, Restore:
 			next.renewAll(m.Copy.Revision)
 		}
 	}

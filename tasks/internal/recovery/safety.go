@@ -40,7 +40,7 @@ func (v view) judge(a Action, m *Machine) world.Verdict {
 		return v.mayAdd("")
 	case Recover:
 		return allOf(v.maySurvive(m), v.mayReplaceCluster())
-	case Rebuild, Restore:
+	case Rebuild, Force, Restore:
 		return v.mayReplaceCluster()
 	}
 	return world.Verdict{}

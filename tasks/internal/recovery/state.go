@@ -37,6 +37,8 @@ type Machine struct {
 	// Its zero value proves nothing.
 	Evidence world.HostEvidence
 
+	V2 V2
+
 	NeverServed       bool // its member was added, and has never served
 	Fails             bool // the last start of etcd has failed
 	DamageUnconfirmed bool // its data is Useless only by what etcd said then, so another start has to confirm that

@@ -121,6 +121,8 @@ func (v view) listObviousActions(m *Machine) []Action {
 		return []Action{Join}
 	case v.serves:
 		return []Action{Start, Replace}
+	case m.V2 != NoV2Keys:
+		return []Action{Start, Force, Recover}
 	}
 	return []Action{Start, Recover}
 }

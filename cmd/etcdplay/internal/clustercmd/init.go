@@ -134,7 +134,8 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 		ui.Notice("password", "", "An inventory never contains a password. Before you use this inventory, set "+name+" to the password in ETCDCTL_USER.")
 	}
 	if !skip {
-		for _, f := range check.FindEphemeralData(in.Ctx, t.look, slices.Sorted(maps.Keys(d.Found))) {
+		ephemeral := check.FindEphemeralData(in.Ctx, t.look, slices.Sorted(maps.Keys(d.Found)))
+		for _, f := range append(ephemeral, check.FindV2Keys(in.Ctx, t.look, t.endpoints)...) {
 			ui.Notice(f.Code, "", f.Cause+" "+f.Cure)
 		}
 		t.printJobPlans(in.Ctx, ui, len(d.Found) == len(d.Members))

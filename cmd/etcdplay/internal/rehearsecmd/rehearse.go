@@ -187,6 +187,9 @@ func checkRehearsal(ui *console.Console, ref string, r *rehearsing) (*hcl.Playbo
 	if err != nil {
 		return nil, err
 	}
+	if len(r.etcds) > 0 && pb.Runs("etcd2_members") {
+		o.API = 2
+	}
 	if err := checkUpgradable(pb, *o); err != nil {
 		return nil, err
 	}

@@ -105,8 +105,6 @@ func checkRecordable(ref string, pb *hcl.Playbook, p *engine.Program) error {
 	case len(p.Cluster.Backups) == 0:
 		return exit.Usagef("Add one, for example:\n\n  backup \"offsite\" {\n    directory = \"/srv/etcd-backups\"\n  }",
 			"Cluster %s has no backup block, so there is no backup destination to record to.", p.Cluster.Name)
-	case p.Cluster.API == 2:
-		return exit.Usagef("", "A continuous backup needs the v3 API, and cluster %s has api = 2.", p.Cluster.Name)
 	case !pb.Serves(engine.KeepsBackups):
 		return exit.Usagef("", "A continuous backup needs a playbook that stores backups, such as backup. %s does not.", ref)
 	case !operation.LeavesCluster(p):

@@ -61,6 +61,7 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 	m.Fails = h.Failure != "" || h.Loops || h.Journal.Result != ""
 	m.Diverged = j.HasQuorum() && member.Health != world.Healthy && j.findDivergence(h) != NotDiverged
 	m.Copy = j.classifyCopy(h)
+	m.V2 = j.classifyV2(h)
 	if h.NoData {
 		m.Stored.Known = true
 	} else if d := h.Data; d != nil {
@@ -86,7 +87,7 @@ func (j *judge) classifyAccess(h *facts.Host) recovery.Host {
 // classifyCopy says whether a new cluster could be made of the host's database, and how far that goes.
 func (j *judge) classifyCopy(h *facts.Host) world.Remains {
 	c := world.Remains{Host: h.Name, KeysHash: h.Name} // keys that were not read agree with no others
-	if h.NoData || !j.isOwnData(h) || j.Client.API == 2 {
+	if h.NoData || !j.isOwnData(h) {
 		return c
 	}
 	d := h.Data
@@ -130,7 +131,7 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 	m.Disconnected = !serves && isCutOff
 
 	hasUnreadData := h.WasRead() && !m.Stored.Known && m.Data != recovery.Useless
-	if hasUnreadData && !j.HasQuorum() && j.Client.API != 2 { // a recovery will read it
+	if hasUnreadData && !j.HasQuorum() { // a recovery will read it
 		m.Copy.Readable = true
 		m.Copy.Revision = member.Revision
 		m.Copy.Applied = member.Applied

@@ -83,7 +83,7 @@ const (
 	FixAllUnderManager
 	StartAndAddHosts // Members
 	RecoverWithManager
-	RecoverV2
+	ChooseV2OrV3
 	RecoverFromBestData
 	ProveQuorumLost
 	BootstrapOrRestore

@@ -80,6 +80,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.judgeSpeed()
 		j.judgeClocks()
 		j.judgeBackups()
+		j.judgeV2Keys()
 		j.judgeTokens()
 		j.judgeTLS()
 		j.judgeTimers()

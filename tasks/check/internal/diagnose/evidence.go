@@ -13,9 +13,7 @@ import (
 func (j *judge) addEvidence(s recovery.State) {
 	machines := s.Machines[:len(j.InventoryHosts)]
 	hosts := lists.Map(machines, j.findHostEvidence)
-	if j.Client.API != 2 {
-		j.markStalled(hosts)
-	}
+	j.markStalled(hosts)
 	for i, m := range machines {
 		m.Evidence = hosts[i]
 	}

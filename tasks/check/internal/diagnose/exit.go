@@ -29,6 +29,11 @@ func exitedOnMissingSnapshot(h *facts.Host) bool { return missingSnapWords.Match
 
 func exitedOnSettings(h *facts.Host) bool { return settingWords.MatchString(h.Failure) }
 
+// v2Words match what etcd 3.6 says at its end if it finds v2 data.
+var v2Words = lazyregexp.New(`illegal v2store content|disallowed (custom content in v2store|v2 WAL)`)
+
+func exitedOnV2Data(h *facts.Host) bool { return v2Words.MatchString(h.Failure) }
+
 func exitedOnTakenPort(h *facts.Host) bool {
 	return strings.Contains(h.Failure, "address already in use")
 }

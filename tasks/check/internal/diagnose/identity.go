@@ -94,9 +94,6 @@ func (j *judge) findNewestBackup(id string) (newest *backup.Backup) {
 
 // findBackup returns the one that a restore would take; nil if there is none.
 func (j *judge) findBackup() *backup.Backup {
-	if j.Client.API == 2 {
-		return nil
-	}
 	return cmp.Or(j.findNewestBackup(j.ID), j.findNewestBackup(""))
 }
 

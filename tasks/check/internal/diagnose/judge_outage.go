@@ -186,8 +186,8 @@ func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 	switch {
 	case j.isManagersJob(etcdunit.Recover) && !etcdunit.TraitsOf(j.Client.Unit).IsManaged:
 		f.advise(RecoverWithManager)
-	case j.Client.API == 2:
-		f.advise(RecoverV2).show(j.newRemedy(LosesNothing, "force-new-cluster-v2", "survivor="+someHost).asPlan())
+	case len(steps) > 0 && j.CountV2Keys() > 0 && !slices.ContainsFunc(steps, isUndoubted):
+		f.advise(ChooseV2OrV3).require(NeedData)
 	case len(steps) > 0:
 		f.advise(RecoverFromBestData)
 	case j.allHosts(func(h *facts.Host) bool { return h.NoData }):
@@ -204,6 +204,8 @@ func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 		f.require(NeedData)
 	}
 }
+
+func isUndoubted(s recovery.Step) bool { return s.Doubt == recovery.Shown }
 
 // adviseProof is for a recovery that has its data, and lacks the proof that the quorum is lost.
 func (j *judge) adviseProof(f *Finding) {

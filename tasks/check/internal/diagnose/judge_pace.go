@@ -271,5 +271,5 @@ func (j *judge) keepSpeedFindings() {
 // lengths of the logs are evidence.
 func (d *Diagnosis) MayTestWrites() bool {
 	allServe := d.Cluster.Known && !slices.ContainsFunc(d.Cluster.Members, func(m world.Member) bool { return m.Health != world.Healthy })
-	return allServe && d.Client.API != 2 && !slices.ContainsFunc(d.Findings, (*Finding).isFault)
+	return allServe && !slices.ContainsFunc(d.Findings, (*Finding).isFault)
 }

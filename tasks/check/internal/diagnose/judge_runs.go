@@ -51,7 +51,7 @@ func (j *judge) continueRun(run facts.Run) []Remedy {
 // hasLostVotersSince reports whether resume would refuse the run, because something else has removed voters. The task
 // at which the run has stopped may have removed or moved one voter, or all but one in a v2 recovery.
 func (j *judge) hasLostVotersSince(run facts.Run) bool {
-	if run.ClusterID != j.Cluster.ID || j.Client.API == 2 {
+	if run.ClusterID != j.Cluster.ID || run.UsesV2 {
 		return false
 	}
 	wasVoter := func(host string) bool { return world.SharesAddress(run.PeerURLs, j.Spec(host).Member.PeerURLs) }
@@ -61,7 +61,7 @@ func (j *judge) hasLostVotersSince(run facts.Run) bool {
 // isObsolete reports whether only a new cluster can help, and the open run is not making one: that masks all hosts
 // before it changes any data. Such a run can be neither resumed nor aborted, since both ask the old cluster.
 func (j *judge) isObsolete(run *facts.Run, s recovery.State) bool {
-	needsNewCluster := j.Client.API != 2 && !j.HasQuorum() && s.SortVoters().AreTooFew()
+	needsNewCluster := !run.UsesV2 && !j.HasQuorum() && s.SortVoters().AreTooFew()
 	leftHostUnmasked := j.anyHost(func(h *facts.Host) bool { return h.Examined && h.HeldBy == "" })
 	hasRestored := j.anyHost(func(h *facts.Host) bool { return h.RestoredBy == run.ID })
 	return run.Open && needsNewCluster && leftHostUnmasked && !hasRestored

@@ -37,6 +37,7 @@ const (
 	DiskFull
 	BinaryBroken
 	BinaryIncompatible
+	BinaryRefusesV2
 	RestartWouldUpgrade
 	TLSFilesBroken
 	WouldForceNewCluster
@@ -115,6 +116,8 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return newObstacle(h, BinaryBroken, NeedProgram)
 	case incompatible != nil:
 		return incompatible
+	case j.isUpgradedOverV2(h):
+		return &Obstacle{Kind: BinaryRefusesV2, Need: NeedProgram, Host: h, Installed: h.Version}
 	case j.wouldUpgradeByRestart(h):
 		return &Obstacle{Kind: RestartWouldUpgrade, Need: NeedProgram, Host: h, Installed: h.Version, Required: j.Cluster.LowestRelease()}
 	case h.HasCertificateProblems():

@@ -233,6 +233,8 @@ type (
 	HTTPOpen struct{}
 	// AuthOff is an inventory with credentials that the cluster does not ask for.
 	AuthOff struct{}
+	// V2Keys are in no backup.
+	V2Keys struct{ Count int }
 	// SimpleTokens do not survive a restart.
 	SimpleTokens struct{}
 )

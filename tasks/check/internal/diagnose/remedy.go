@@ -25,13 +25,15 @@ type Remedy struct {
 	Condition Condition
 
 	// What Cost and Condition refer to.
-	Host     string
-	Revision int64 // of the database on Host
-	Backup   *backup.Backup
-	Recorded *backup.Range // whose end is restored; nil if only Backup is
-	AtRisk   []string      // the hosts with writes that the leader may overwrite after a start
-	Lost     []string      // the hosts that a new cluster does without
-	Emptied  []string      // the hosts that have lost their data at the same time
+	Host         string
+	Revision     int64 // of the database on Host
+	Backup       *backup.Backup
+	Recorded     *backup.Range // whose end is restored; nil if only Backup is
+	AtRisk       []string      // the hosts with writes that the leader may overwrite after a start
+	Lost         []string      // the hosts that a new cluster does without
+	Emptied      []string      // the hosts that have lost their data at the same time
+	LostV2Keys   int
+	Preparations []Preparation // what a person has to do on Host first
 }
 
 // Cost is what a remedy stops or loses.
@@ -59,6 +61,7 @@ const (
 	LosesWritesSinceRollback
 	LosesWritesSinceBackup
 	LosesWritesBeyondDatabase
+	LosesWritesBeyondWAL
 	SetsClusterAside
 	CompactsHistory
 	CompactsForAlarm
@@ -92,10 +95,12 @@ const (
 	IfStrayIsUnneeded
 	IfBackupIsRight
 	IfClusterIDIsRight
+	IfV2KeysAreUnneeded
+	IfV2KeysMatterMore
 )
 
 // irreversible are the playbooks that give up a member or the cluster.
-var irreversible = []string{"replace-member", "remove-member", "join-member", "recover-quorum-v3", "restore-v3"}
+var irreversible = []string{"replace-member", "remove-member", "join-member", "force-new-cluster-v2", "recover-quorum-v3", "restore-v3"}
 
 // newRemedy returns a run of a shipped playbook. What cannot be undone is Manual, unless offerSteps has the proof.
 func (j *judge) newRemedy(cost Cost, playbook string, vars ...string) Remedy {

@@ -80,6 +80,10 @@ func findCondition(s recovery.Step) Condition {
 		return IfNewerDataIsUnusable
 	case recovery.Rival:
 		return IfRivalHasWrongData
+	case recovery.DropsV2:
+		return IfV2KeysAreUnneeded
+	case recovery.DropsV3:
+		return IfV2KeysMatterMore
 	case recovery.Mistyped:
 		return IfInventoryIsRight
 	case recovery.ServesOthers:

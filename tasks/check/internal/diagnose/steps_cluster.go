@@ -19,6 +19,8 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	}
 	b := j.findBackup()
 	switch {
+	case s.Action == recovery.Force:
+		return j.forceNewCluster(s.On[0], vars)
 	case s.Action == recovery.Rebuild:
 		if host := j.chooseSnapshotHost(); host != "" {
 			vars = append(vars, "snapshot_on="+host)
@@ -98,6 +100,7 @@ func (j *judge) newRestore(cost Cost, b *backup.Backup, name string, vars ...str
 	}
 	r := j.newRemedy(cost, "restore-v3", vars...)
 	r.Backup, r.Recorded = b, recorded
+	r.LostV2Keys = j.CountV2Keys()
 	return r
 }
 
@@ -108,5 +111,7 @@ func (j *judge) newRecovery(cost Cost, playbook string, vars ...string) Remedy {
 	if len(j.Cluster.Alarms) > 0 || hasStoredAlarm {
 		vars = append(vars, "even_if_alarm=true")
 	}
-	return j.newRemedy(cost, playbook, vars...)
+	r := j.newRemedy(cost, playbook, vars...)
+	r.LostV2Keys = j.CountV2Keys()
+	return r
 }

@@ -25,6 +25,7 @@ type Facts struct {
 	ClientUntil    time.Time // when etcdplay's client certificate expires; zero without one
 	InventoryHosts []engine.HostSpec
 	Hosts          []*Host // in the order of InventoryHosts
+	LiveV2Keys     int     // that a member is seen to have, if one serves; see also Host.V2
 	Strays         []Stray
 	Move           Move
 	Backups        []Destination
@@ -84,6 +85,7 @@ type Run struct {
 	Going        bool // a process works on it
 	Open         bool // it has stopped, and can be resumed
 	Succeeded    bool
+	UsesV2       bool   // it has used the task types for the v2 API, which can force a new cluster
 	Rejoins      bool   // it has removed members only so that their hosts can join again
 	By           string // run, process and user, if it was found at work by its lock or lease
 	ClusterID    string

@@ -90,6 +90,7 @@ type Host struct {
 	// except that a disconnected host also has Journal, BrokenCommand and MayDial.
 	Examined bool
 	Evidence
+	V2            V2
 	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
 	Trial         datatrial.Result   // see NeedsTrial
 	Journal       Journal
@@ -103,6 +104,16 @@ type Host struct {
 	BrokenCommand string   // the file that the unit starts, if it cannot be run
 	LacksInodes   bool
 	MayDial       bool // sshd lets etcdplay connect from there, so Unreached can be trusted
+}
+
+// V2 is what a host has of the v2 API. The last three fields are read only if it has keys.
+type V2 struct {
+	Keys    int
+	Refused bool // etcd 3.6 does not start with this data
+
+	IsAPIOff      bool
+	HasConfigFile bool // so etcd ignores environment variables
+	LacksEtcdctl  bool // that can back up v2 data
 }
 
 // UnreadCause is the kind of reason for which a host was not read.

@@ -169,3 +169,14 @@ func IsRemote(text string) bool {
 	u, err := url.Parse(text)
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && !IsLocal(text)
 }
+
+// CountV2Keys returns how many v2 keys the cluster is seen to have: those of a member that serves, or else the most on any host.
+func (f Facts) CountV2Keys() (most int) {
+	if f.HasQuorum() {
+		return f.LiveV2Keys
+	}
+	for _, h := range f.Hosts {
+		most = max(most, h.V2.Keys)
+	}
+	return most
+}

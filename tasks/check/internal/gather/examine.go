@@ -85,6 +85,7 @@ func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader)
 	all.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readPermissions(ctx, r) }) })
 	if !g.options.SkipData {
 		h.Data = readData(ctx, r, h)
+		all.Go(func() { h.readV2(ctx, r) })
 		h.Forked = h.isForked(ctx, g.look, g.Facts.Cluster)
 		h.Lineage = h.compareHistory(ctx, g.look, g.Facts.Cluster, r)
 	}

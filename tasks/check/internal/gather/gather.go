@@ -128,7 +128,10 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	if mayNeedSpare {
 		all.Go(func() { f.LostSpares = findLostSpares(ctx, l, o.SpareHosts) })
 	}
-	if !f.HasQuorum() {
+	if f.HasQuorum() {
+		surveyed := f.Cluster
+		all.Go(func() { f.LiveV2Keys = g.countV2Keys(ctx, surveyed) })
+	} else {
 		for _, h := range g.hosts {
 			all.Go(func() { h.readActivity(ctx, l) })
 		}

@@ -257,7 +257,7 @@ func (h *hostReader) readActivity(ctx context.Context, l engine.Look) {
 	defer cancel()
 	activity, dial := world.HostEvidence{Host: h.Name}, l.Dial
 	if h.WasRead() {
-		activity = h.seen.Evidence(h.Name, l.Cluster.API)
+		activity = h.seen.Evidence(h.Name)
 		dial = h.reader.Dial
 		h.OpenWALUnknown = h.seen.FindOpenWAL() == ""
 	}

@@ -2,6 +2,7 @@ package gather
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -61,6 +62,7 @@ func readRuns(l engine.Look, hosts []*facts.Host, working *runs.Holder, recent *
 		found = append(found, facts.Run{
 			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
 			Open:    slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
+			UsesV2:  slices.ContainsFunc(r.Tasks, func(t runs.RecordedTask) bool { return strings.HasPrefix(t.Type, "etcd2_") }),
 			Rejoins: r.HasTrueVariable("rejoin"),
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 )
@@ -45,6 +46,12 @@ var costs = map[diagnose.Cost]string{
 func (w Writer) CostOf(r diagnose.Remedy) string {
 	condition, cost := w.describeCondition(r)
 	text := condition + cost
+	if r.LostV2Keys > 0 {
+		text += " You also lose " + prose.Count(r.LostV2Keys, "v2 key") + ", which needs a confirmation of its own."
+	}
+	if len(r.Preparations) > 0 {
+		text += " First, on " + r.Host + ": " + w.describePreparations(r) + "."
+	}
 	if r.Waits {
 		text = fmt.Sprintf("Blocked for now by safety rule %s: %s. %s", r.Refusal.ID, r.Refusal.Text, text)
 	}
@@ -75,8 +82,22 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 		return fmt.Sprintf("You lose all writes that are not in the backup of %s, which has revision %d.", r.Backup.Taken.UTC().Format(time.DateTime), r.Backup.Revision) + typed
 	case diagnose.LosesWritesBeyondDatabase:
 		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) + "." + typed
+	case diagnose.LosesWritesBeyondWAL:
+		return "The v2 keys and v3 keys on " + r.Host + " are kept. You lose all writes that this member lacks" +
+			when(r.LostRevisions > 0, ": up to "+prose.Count(int(r.LostRevisions), "v3 revision")) + "." + typed
 	}
 	return costs[r.Cost]
+}
+
+func (w Writer) describePreparations(r diagnose.Remedy) string {
+	texts := map[diagnose.Preparation]string{
+		diagnose.InstallEtcdctl:  "install the etcdctl of its etcd version in /usr/local/bin",
+		diagnose.LeaveConfigFile: "move etcd's settings from its configuration file to environment variables",
+		diagnose.StopFrozen:      "make sure that the frozen etcd of each other host is stopped",
+		diagnose.EnableV2API:     "set ETCD_ENABLE_V2=true",
+		diagnose.StartSurvivor:   "start etcd with `systemctl restart --no-block " + w.Host(r.Host).Unit + "`",
+	}
+	return prose.List(lists.Map(r.Preparations, func(p diagnose.Preparation) string { return texts[p] }))
 }
 
 func describeStartCost(atRisk []string) string {
@@ -121,6 +142,10 @@ func (w Writer) describeCondition(r diagnose.Remedy) (condition, rest string) {
 		return "Only if the state described above is intended", ". " + cost
 	case diagnose.IfNewerDataIsUnusable:
 		return "Only if the newer data cannot be used", ". " + cost
+	case diagnose.IfV2KeysAreUnneeded:
+		return "Only if you can do without the v2 keys", ". " + cost
+	case diagnose.IfV2KeysMatterMore:
+		return "Only if the v2 keys matter more than the newest writes", ". " + cost
 	case diagnose.IfInventoryIsRight:
 		return "Only if the inventory is right", ": the member is restarted at that address."
 	case diagnose.IfNoOtherClients:

@@ -62,7 +62,7 @@ var cures = map[diagnose.CureKind]string{
 	diagnose.ProveQuorumLost:      "The cluster needs a recovery, but it may still serve other clients. First fix what safety rule Q12 names.",
 	diagnose.ChooseDataThenMove:   "The members have different values at the same revision. Decide which host has the right data, and name it when you change the addresses.",
 	diagnose.AbortOutdatedRun:     "An unfinished run keeps etcd from starting. Abort that run: it cannot be resumed, because the members have changed since.",
-	diagnose.RecoverV2:            "Too few members have their data for a quorum. Continue with the data of one of them.",
+	diagnose.ChooseV2OrV3:         "Too few members have their data for a quorum, and the cluster has v2 keys, which no snapshot or backup has. Compare what each command loses, and run one of them.",
 	diagnose.RecoverFromBestData:  "Too few members have their data for a quorum, so starting them does not help. Rebuild the cluster from the most complete data that is left.",
 	diagnose.BootstrapOrRestore:   "If the cluster is new, bootstrap it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet.",
 	diagnose.RestoreFromElsewhere: "No member has an intact database, and no backup was found through the inventory. Restore a snapshot from elsewhere. The plan changes nothing yet.",

@@ -54,6 +54,9 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 	case diagnose.BinaryIncompatible:
 		return say(fmt.Sprintf("its binary is etcd %s, which is incompatible with cluster version %s", o.Installed, strings.TrimSuffix(o.Required, ".0")),
 			"Install the cluster's etcd version on that host.")
+	case diagnose.BinaryRefusesV2:
+		return say("its binary is etcd "+o.Installed+", which does not start with the member's v2 data",
+			"Install etcd 3.5 again on that host, and start it. Before the next upgrade, move the v2 keys to the v3 API and delete them.")
 	case diagnose.RestartWouldUpgrade:
 		return say(fmt.Sprintf("a restart would start etcd %s, but the other members run %s", o.Installed, strings.TrimSuffix(o.Required, ".0")),
 			"Install the cluster's etcd version on that host.")

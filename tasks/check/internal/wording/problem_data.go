@@ -27,6 +27,9 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.UnknownAlarm:
 		return say(fmt.Sprintf("The cluster has the alarm %s%s.", p.Kind, onMembers(p.RaisedBy)),
 			"Find out why it was raised, fix the cause, then disarm the alarm.", w.etcdctl("alarm list"), w.etcdctl("alarm disarm"))
+	case diagnose.V2Keys:
+		return say("The cluster has "+prose.Count(p.Count, "v2 key")+". Backups contain only v3 keys, and etcd 3.6 has no v2 API.",
+			"Move the clients of these keys to the v3 API. Until then, only the members' disks have the keys.")
 	case diagnose.LacksWrites:
 		return say("Member "+f.About+" "+p.Member.DescribeLoss()+". Its clients read old data.", "Replace the member: it then gets the leader's data.")
 	case diagnose.DataDiffers:

@@ -44,7 +44,7 @@ type ViaTLS struct {
 // to etcd takes them.
 type Reach struct {
 	Endpoints []string `play:"endpoints,url" default:"cluster.endpoints" doc:"Client URLs of the cluster. One reachable endpoint is enough."`
-	API       *int     `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 3. The types for the v2 API are etcd2_*."`
+	API       *int     `play:"api" default:"3" doc:"The version of etcd's API; has to be 3. The types for the v2 API are etcd2_*."`
 	Via       *Via     `play:"via" default:"as in the inventory" doc:"The host from which the endpoints are reached."`
 }
 

@@ -75,9 +75,6 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 	if len(a.Endpoints) == 0 {
 		a.Endpoints = l.Cluster.Endpoints
 	}
-	if r.API == nil && l.Cluster.API == 2 {
-		return nil, errors.New("the inventory says that the cluster uses the v2 API, but this type uses the v3 API; use the etcd2_* types")
-	}
 	if len(a.Endpoints) == 0 {
 		return nil, errors.New("there are no endpoints, neither in the task nor in the inventory's cluster block")
 	}

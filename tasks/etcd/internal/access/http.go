@@ -36,6 +36,9 @@ func (a *Cluster) GetThrough(ctx context.Context, dial Dialer, url string) (*htt
 		return nil, err
 	}
 	request.Close = true
+	if password, ok := request.URL.User.Password(); ok {
+		request.SetBasicAuth(request.URL.User.Username(), password)
+	}
 	request.Header.Set("Accept-Encoding", "gzip")
 	secure, port := request.URL.Scheme == "https", "80"
 	if secure {

@@ -40,7 +40,7 @@ func ListLiveVoters(c world.Cluster) []world.Member {
 func RequireRoot(ctx context.Context, l engine.Look, r Reach, c world.Cluster) error {
 	voters := ListLiveVoters(c)
 	hasCredentials := l.Cluster.Auth.Username != "" || l.Cluster.TLS.HasCertificate()
-	if len(voters) == 0 || l.Cluster.API == 2 || !hasCredentials {
+	if len(voters) == 0 || !hasCredentials {
 		return nil // without credentials, members that serve this program have no authentication
 	}
 	return CheckOnce(l, "root", func() error {

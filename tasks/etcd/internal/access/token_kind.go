@@ -18,7 +18,7 @@ import (
 func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	serving := slices.IndexFunc(c.Members, func(m world.Member) bool { return m.Health == world.Healthy && !m.Learner })
 	switch {
-	case serving < 0 || l.Cluster.API == 2:
+	case serving < 0:
 		return false
 	case l.Cluster.Auth.Username != "":
 		token, _ := KeptToken(l).Read()

@@ -1,6 +1,6 @@
 //go:build !companion
 
-package upgrade
+package v2data
 
 import (
 	"cmp"
@@ -25,28 +25,23 @@ import (
 )
 
 // Verbs lists the operations of this package that run on a host.
-func Verbs() []onhost.Verb { return []onhost.Verb{onhost.Define(userDataVerb, findUserData)} }
+func Verbs() []onhost.Verb { return []onhost.Verb{onhost.Define(replayVerb, replay)} }
 
-// findUserData applies the requests of API 2 in a member's log to the store in its newest raft
-// snapshot, as etcd would at its start.
-func findUserData(ctx context.Context, root onhost.Root, q userDataRequest) (a userDataAnswer, err error) {
+// replay applies the v2 requests in a member's WAL to the store in its newest raft snapshot, as etcd would at its start.
+// Of damaged data, it takes what can be read.
+func replay(ctx context.Context, root onhost.Root, q replayRequest) (a replayAnswer, err error) {
 	snapshots, log := root.Path(q.Snapshots), root.Path(q.Log)
-	store, index, err := newestStore(snapshots, log)
-	if err != nil {
-		return a, err
-	}
+	store, index, snapshotDamage := newestStore(snapshots)
 	before, err := treeOf(store)
 	if err != nil {
 		return a, err
 	}
-	a.Refused = before.hasUserData()
-	requests, err := readRequests(ctx, log, index)
-	if err != nil {
-		return a, err
-	}
+	replaysOlderEntries := index > 0 && !isInWAL(log, index)
+	isRefused := before.hasUserData() || replaysOlderEntries
+	requests, walDamage := readRequests(ctx, log, index)
 	for _, r := range requests {
 		if !r.isAccepted() {
-			a.Refused = true
+			isRefused = true
 			r.apply(store)
 		}
 	}
@@ -55,9 +50,12 @@ func findUserData(ctx context.Context, root onhost.Root, q userDataRequest) (a u
 	if err != nil {
 		return a, err
 	}
-	keys, users := after.userData()
-	a.Keys, a.Count, a.Users = keys[:min(len(keys), maxKeys)], len(keys), len(users)
-	return a, nil
+	a.Content = after.describe()
+	a.Refused = isRefused
+	if damage := cmp.Or(snapshotDamage, walDamage); damage != nil {
+		a.Damage = damage.Error()
+	}
+	return a, ctx.Err()
 }
 
 func treeOf(store v2store.Store) (*node, error) {
@@ -68,13 +66,10 @@ func treeOf(store v2store.Store) (*node, error) {
 	return parseStore(state)
 }
 
-// newestStore returns the store in the newest raft snapshot that the log has a record of, and the
-// snapshot's index; an empty one without a snapshot. etcd writes the file before the record.
-func newestStore(snapshots, log string) (v2store.Store, uint64, error) {
-	names, err := filepath.Glob(filepath.Join(snapshots, "*.snap"))
-	if err != nil {
-		return nil, 0, err
-	}
+// newestStore returns the store in the newest raft snapshot that can be read, and the snapshot's index; an empty store
+// if there is none. damage says why a newer snapshot was passed over.
+func newestStore(snapshots string) (store v2store.Store, index uint64, damage error) {
+	names, _ := filepath.Glob(filepath.Join(snapshots, "*.snap")) // the caller has listed the directory
 	var files []snapshotFile
 	for _, name := range names {
 		if f, ok := parseSnapshotName(name); ok {
@@ -83,39 +78,37 @@ func newestStore(snapshots, log string) (v2store.Store, uint64, error) {
 	}
 	slices.SortFunc(files, func(a, b snapshotFile) int { return cmp.Compare(b.index, a.index) })
 	for _, f := range files {
-		if known, err := hasSnapshot(log, f); err != nil {
-			return nil, 0, err
-		} else if !known {
-			continue
-		}
-		raw, err := os.ReadFile(f.path)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // etcd has removed it meanwhile, so there is a newer one
-		}
-		if err != nil {
-			return nil, 0, err
-		}
-		state, index, err := openSnapshot(raw)
-		store := v2store.New(clusterPrefix, keysPrefix)
+		store, index, err := loadStore(f.path)
 		if err == nil {
-			err = store.Recovery(state)
+			return store, index, damage
 		}
-		if err != nil {
-			return nil, 0, fmt.Errorf("%s: %w", f.path, err)
+		if !errors.Is(err, fs.ErrNotExist) { // else etcd has just removed it
+			damage = cmp.Or(damage, fmt.Errorf("%s: %w", filepath.Base(f.path), err))
 		}
-		return store, index, nil
 	}
-	return v2store.New(clusterPrefix, keysPrefix), 0, nil
+	return v2store.New(clusterPrefix, keysPrefix), 0, damage
 }
 
-func hasSnapshot(log string, f snapshotFile) (known bool, err error) {
-	err = readLog(log, f.index, func(kind int64, data []byte) {
-		if kind == wal.SnapshotType {
-			m := ondisk.ParseMessage(data) // walpb.Snapshot
-			known = known || m[1].Number == f.index && m[2].Number == f.term
-		}
+func loadStore(file string) (v2store.Store, uint64, error) {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return nil, 0, err
+	}
+	state, index, err := openSnapshot(raw)
+	store := v2store.New(clusterPrefix, keysPrefix)
+	if err == nil && len(state) > 0 {
+		err = store.Recovery(state)
+	}
+	return store, index, err
+}
+
+// isInWAL reports whether the WAL has the record of the raft snapshot at an index. etcd writes the file before the
+// record, and starts from an earlier snapshot if the record is missing.
+func isInWAL(log string, index uint64) (known bool) {
+	_ = readLog(log, index, func(kind int64, data []byte) { // readRequests reports damage
+		known = known || (kind == wal.SnapshotType && ondisk.ParseMessage(data)[1].Number == index) // walpb.Snapshot
 	})
-	return known, err
+	return known
 }
 
 // readLog calls visit for each record of a log, from the file on that has the entry index. etcd
@@ -134,6 +127,9 @@ func readLog(dir string, index uint64, visit func(kind int64, data []byte)) erro
 		defer f.Close() // nothing was written
 		files = append(files, fileutil.NewFileReader(f))
 	}
+	if len(files) == 0 {
+		return errors.New("there is no WAL")
+	}
 	decoder := wal.NewDecoder(files...)
 	for {
 		var record walpb.Record
@@ -151,7 +147,7 @@ func readLog(dir string, index uint64, visit func(kind int64, data []byte)) erro
 	}
 }
 
-// request is a request of API 2 in the log.
+// request is a v2 request in the log.
 type request struct {
 	index  uint64
 	fields ondisk.Message
@@ -172,7 +168,7 @@ const (
 	refresh    protowire.Number = 17
 )
 
-// readRequests returns the requests of API 2 in a log after an index.
+// readRequests returns the v2 requests in a log after an index.
 func readRequests(ctx context.Context, log string, after uint64) (requests []request, err error) {
 	err = readLog(log, after, func(kind int64, data []byte) {
 		if kind != wal.EntryType || ctx.Err() != nil {
@@ -190,10 +186,10 @@ func readRequests(ctx context.Context, log string, after uint64) (requests []req
 	return requests, cmp.Or(err, ctx.Err())
 }
 
-// methods of API 2 that are written to the log.
+// methods of the v2 API that are written to the log.
 var methods = []string{"PUT", "POST", "DELETE", "QGET", "SYNC"}
 
-// requestIn returns the request of API 2 in an entry; nil if it has none. It is the entry itself,
+// requestIn returns the v2 request in an entry; nil if it has none. It is the entry itself,
 // or the second field of an etcdserverpb.InternalRaftRequest.
 func requestIn(data []byte) ondisk.Message {
 	entry := ondisk.ParseMessage(data)

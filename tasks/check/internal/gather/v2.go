@@ -1,0 +1,41 @@
+package gather
+
+import (
+	"context"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
+)
+
+// ReadV2Keys reads only how many v2 keys the cluster at these endpoints is seen to have.
+func ReadV2Keys(ctx context.Context, l engine.Look, endpoints []string) int {
+	return v2data.CountLive(ctx, l, etcd.Survey(ctx, l, endpoints))
+}
+
+func (g *Reading) countV2Keys(ctx context.Context, c world.Cluster) int {
+	l := g.look
+	if g.options.SkipData {
+		l.At = nil
+	}
+	return v2data.CountLive(ctx, l, c)
+}
+
+// readV2 is for a host on which no member serves, after its data was read.
+func (h *hostReader) readV2(ctx context.Context, r conn.Reader) {
+	if o := h.Outline(); o != nil && !v2data.MayHave(o.Version) {
+		return
+	}
+	content, _ := v2data.Read(ctx, r, v2data.Dirs{Data: h.DataDir, WAL: h.findDirs().WAL}) // keys in damaged data count too
+	h.V2.Keys, h.V2.Refused = content.Keys, content.Refused
+	if content.Keys == 0 {
+		return
+	}
+	start := h.seen.BootSettings()
+	h.V2.IsAPIOff = v2data.IsAPIOff(start)
+	h.V2.HasConfigFile = start.Value("config-file") != ""
+	etcdctl, err := v2data.FindEtcdctl(ctx, r, nil)
+	h.V2.LacksEtcdctl = err == nil && etcdctl.Path == ""
+}

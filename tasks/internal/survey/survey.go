@@ -1,0 +1,24 @@
+// Package survey chooses the API over which a cluster is surveyed. It must not know task types.
+package survey
+
+import (
+	"context"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/etcd2"
+)
+
+// Cluster reads the state of the cluster over the v3 API, which every supported etcd serves. With api = 2, the
+// inventory's credentials may be valid only for the v2 API, so that is asked if the v3 API gives no member list.
+func Cluster(ctx context.Context, l engine.Look, endpoints []string) world.Cluster {
+	c := etcd.Survey(ctx, l, endpoints)
+	if c.ID != "" || l.Cluster.API != 2 {
+		return c
+	}
+	if overV2 := etcd2.Survey(ctx, l, endpoints); overV2.Known {
+		return overV2
+	}
+	return c
+}
