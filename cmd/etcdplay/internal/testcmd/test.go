@@ -49,7 +49,7 @@ A scenario is a testscript file, with these additional commands:
 
   etcdplay ARGUMENT…         must succeed; after !, it must fail
   exits CODE etcdplay …      must exit with this code
-  stub REGEXP CODE [TEXT]    answers the commands and requests that match
+  stub REGEXP CODE [LINE…]   answers the commands and requests that match
   calls                      prints the commands and requests that were made
   fail TASK [MESSAGE]        makes a task fail, until ! fail TASK
   crash [-before] TASK       kills the next run at this task

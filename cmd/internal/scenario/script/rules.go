@@ -40,7 +40,7 @@ func liftRule(ts *testscript.TestScript, kind scenario.Kind, pattern string) {
 
 // stub sets the answer to the commands and requests that match.
 func stub(ts *testscript.TestScript, neg bool, args []string) {
-	const usage = "usage: stub [-times=N] REGEXP CODE [TEXT], or ! stub REGEXP"
+	const usage = "usage: stub [-times=N] REGEXP CODE [LINE…], or ! stub REGEXP"
 	if neg && len(args) == 1 {
 		liftRule(ts, scenario.Stub, args[0])
 		return
@@ -53,7 +53,7 @@ func stub(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		args = args[1:]
 	}
-	if neg || len(args) < 2 || len(args) > 3 {
+	if neg || len(args) < 2 {
 		ts.Fatalf(usage)
 	}
 	_, err = regexp.Compile(args[0])
@@ -61,7 +61,7 @@ func stub(ts *testscript.TestScript, neg bool, args []string) {
 	if r.Code, err = strconv.Atoi(args[1]); err != nil || r.Code < 0 || r.Code > 599 {
 		ts.Fatalf("%q is neither an exit code nor an HTTP status; %s", args[1], usage)
 	}
-	r.Pattern, r.Text = args[0], strings.Join(args[2:], "")
+	r.Pattern, r.Text = args[0], strings.Join(args[2:], "\n")
 	addRule(ts, r)
 }
 
