@@ -16,7 +16,7 @@ import (
 func Stat() *engine.Type {
 	return engine.Define(engine.Spec[statArgs, statState, statResults]{
 		Name: "stat",
-		Doc: "Reads whether a path exists, what it is, and how much space is free on its file system. " +
+		Doc: "Reads whether a path exists, what it is, its owner, group and mode, and how much space is free on its file system. " +
 			"A symbolic link is not followed, unless follow is set. A missing path is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.02},
 		Observe: observeStat, Report: reportStat, Plan: planStat, Model: modelStat,
@@ -36,6 +36,8 @@ type statResults struct {
 	Mount     bool   `play:"mount" doc:"Whether it is a mount point, which cannot be renamed."`
 	Modified  string `play:"modified" doc:"When its content was last changed, by the host's clock, such as \"2026-11-22T09:55:00Z\"; empty if the path does not exist."`
 	Owner     string `play:"owner" doc:"The name of its owner, or the uid if it has no name; empty if the path does not exist."`
+	Group     string `play:"group" doc:"The name of its group, or the gid if it has no name; empty if the path does not exist."`
+	Mode      string `play:"mode" doc:"Its permission bits as four octal digits, such as \"0640\"; empty if the path does not exist."`
 	Size      int64  `play:"size" doc:"The size of the file in bytes; 0 if the path does not exist."`
 }
 
@@ -64,6 +66,10 @@ func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, e
 
 func reportStat(_ statArgs, s statState) statResults {
 	r := statResults{Exists: s.Exists, FreeBytes: s.Free, IsDir: s.Mode.IsDir(), Link: s.Followed || s.IsLink(), Mount: s.Mount, Owner: s.Owner, Size: s.Size}
+	if s.Exists {
+		r.Group = s.Group
+		r.Mode = fmt.Sprintf("%04o", chmodBits(s.Mode))
+	}
 	if s.Exists && !s.Modified.IsZero() { // a run that an older release began has not recorded it
 		r.Modified = s.Modified.UTC().Format(time.RFC3339)
 	}
@@ -88,9 +94,9 @@ func modelStat(host string, a statArgs, w *world.World) (statResults, []string, 
 	case world.Absent:
 		return statResults{}, []string{"free_bytes"}, true
 	case world.Dir:
-		return statResults{Exists: true, IsDir: true}, []string{"free_bytes", "modified", "owner", "size"}, true
+		return statResults{Exists: true, IsDir: true}, []string{"free_bytes", "group", "mode", "modified", "owner", "size"}, true
 	case world.File:
-		unknown := []string{"free_bytes", "modified", "owner"}
+		unknown := []string{"free_bytes", "group", "mode", "modified", "owner"}
 		if content == nil {
 			unknown = append(unknown, "size")
 		}
