@@ -256,3 +256,8 @@ type (
 	Scrubber    = redact.Scrubber
 	ScrubWriter = redact.ScrubWriter
 )
+
+// ScrubJSON applies scrub, such as Scrubber.String, to one or more JSON documents, and keeps them valid.
+func ScrubJSON(documents string, scrub func(string) string) string {
+	return redact.JSON(documents, scrub)
+}

@@ -411,7 +411,7 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 	line := history.IntentLine{
 		T: "intent", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Attempt: x.attempt, Args: args, Probe: x.probe.Host,
-		State: json.RawMessage(x.scrub.String(string(raw))), Verdict: verdict, Budget: budget, At: x.env.now(),
+		State: json.RawMessage(ScrubJSON(string(raw), x.scrub.String)), Verdict: verdict, Budget: budget, At: x.env.now(),
 	}
 	killPoint("P1 " + x.address)
 	tearPoint("P2 "+x.address, func() { _ = x.journal.Tear(line) })

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/charmbracelet/x/ansi"
+
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 // Screen writes results to one writer, and findings and progress to another, with live lines
@@ -36,16 +38,18 @@ func (s *Screen) Scrub(clean func(string) string) {
 }
 
 // Print writes text to Out, with control characters as visible signs.
-func (s *Screen) Print(text string) { s.write(s.Out, text, s.Paint.makeSafe) }
+func (s *Screen) Print(text string) { s.write(s.Out, text, scrubText, s.Paint.makeSafe) }
 
 // Tell is Print for Err.
-func (s *Screen) Tell(text string) { s.write(s.Err, text, s.Warn.makeSafe) }
+func (s *Screen) Tell(text string) { s.write(s.Err, text, scrubText, s.Warn.makeSafe) }
 
 // PrintJSON writes JSON to Out. Control characters become escapes, so its values stay as they are.
-func (s *Screen) PrintJSON(doc string) { s.write(s.Out, doc, escapeControls) }
+func (s *Screen) PrintJSON(doc string) { s.write(s.Out, doc, runs.ScrubJSON, escapeControls) }
 
 // PrintExact writes text as it is to Out, which must not be a terminal.
-func (s *Screen) PrintExact(text string) { s.write(s.Out, text, func(t string) string { return t }) }
+func (s *Screen) PrintExact(text string) {
+	s.write(s.Out, text, scrubText, func(t string) string { return t })
+}
 
 // Prompt writes a question to Err and leaves the cursor behind it. There are no live lines
 // until answered is called.
@@ -61,12 +65,17 @@ func (s *Screen) setAsking(asks bool) {
 	s.asks = asks
 }
 
+// scrubbing applies clean to a text in a way that suits the text's format.
+type scrubbing func(text string, clean func(string) string) string
+
+func scrubText(text string, clean func(string) string) string { return clean(text) }
+
 // write ignores errors: a closed pipe must not stop a run.
-func (s *Screen) write(w io.Writer, text string, makeSafe func(string) string) {
+func (s *Screen) write(w io.Writer, text string, scrub scrubbing, makeSafe func(string) string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.clean != nil {
-		text = s.clean(text)
+		text = scrub(text, s.clean)
 	}
 	shown := s.live
 	s.eraseLines()
