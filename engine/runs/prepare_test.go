@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func TestPrepareOverlapsEarlierReads(t *testing.T) {
 		},
 	})
 	preparing := engine.Define(engine.Spec[countArgs, int, countResults]{
-		Name: "preparing", Doc: "Prepares its read.", Effect: engine.Read, Where: engine.Controller, Report: report,
+		Name: "preparing", Doc: "Prepares its read.", Effect: engine.Read, Where: engine.Either, Report: report,
 		Observe: func(context.Context, engine.Look, countArgs) (int, error) { return 0, nil },
 		Prepare: func(ctx context.Context, _ engine.Look, a countArgs) {
 			begun <- struct{}{}
@@ -44,11 +45,14 @@ func TestPrepareOverlapsEarlierReads(t *testing.T) {
 		return made
 	}
 	afterFirst := expr{f: func(*engine.Scope) cty.Value { return cty.True }, tasks: []string{"first"}}
+	local := newTask(preparing, "local", nil)
+	local.On = str("localhost")
 	program := b.program(&engine.Phase{Tasks: []*engine.Task{
 		newTask(waiting, "first", nil),
 		newTask(preparing, "certain", nil),
 		newTask(preparing, "skipped", lit(cty.False)),
 		newTask(preparing, "undecided", afterFirst),
+		local,
 	}})
 
 	plan, err := MakePlan(t.Context(), program, b.env)
@@ -60,5 +64,6 @@ func TestPrepareOverlapsEarlierReads(t *testing.T) {
 	for name := range ended {
 		prepared = append(prepared, name)
 	}
-	want(t, "prepared", strings.Join(prepared, " "), "certain")
+	slices.Sort(prepared)
+	want(t, "prepared", strings.Join(prepared, " "), "certain local")
 }

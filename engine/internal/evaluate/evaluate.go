@@ -139,6 +139,11 @@ func TargetHost(t *engine.Task, s *engine.Scope) (host string, in *engine.Scope,
 	if !name.IsKnown() || name.IsNull() || name.Type() != cty.String {
 		return "", s, false, nil
 	}
+	// Prepare works without a host, and what it has found would be of no use to a read through a connection.
+	readsDirectly := t.Type.Prepares() && t.Type.Where == engine.Either && t.Type.Effect == engine.Read && t.Become == nil
+	if readsDirectly && t.On != nil && name.AsString() == Localhost {
+		return "", s, true, nil
+	}
 	return name.AsString(), s, true, nil
 }
 

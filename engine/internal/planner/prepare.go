@@ -24,7 +24,8 @@ func (m *planner) prepareReads(ctx context.Context, p *engine.Program) (stop fun
 	ctx, cancel := context.WithCancel(ctx)
 	var preparing sync.WaitGroup
 	for _, t := range tasks {
-		args, ds := t.Args.Bind(s)
+		_, scope, _, _ := evaluate.TargetHost(t, s) // runsWithoutHost has found no error
+		args, ds := t.Args.Bind(scope)
 		if ds.HasErrors() || m.env.Containment.WhyLeftOut(p, t.Type, "", args) != "" {
 			continue // the plan reports that at its turn
 		}
@@ -41,14 +42,28 @@ func (m *planner) prepareReads(ctx context.Context, p *engine.Program) (stop fun
 func listPreparing(p *engine.Program, s *engine.Scope) (tasks []*engine.Task) {
 	for _, ph := range p.Phases {
 		for _, t := range ph.Tasks {
-			isLocal := t.On == nil && !t.Looping()
-			if !t.Type.Prepares() || !isLocal {
+			if !t.Type.Prepares() || !runsWithoutHost(t, s) {
 				continue
 			}
-			if evaluate.RunsForCertain(ph.When, s) && evaluate.RunsForCertain(t.When, s) {
+			_, scope, _, _ := evaluate.TargetHost(t, s) // runsWithoutHost has found no error
+			if evaluate.RunsForCertain(ph.When, s) && evaluate.RunsForCertain(t.When, scope) {
 				tasks = append(tasks, t)
 			}
 		}
 	}
 	return tasks
+}
+
+// runsWithoutHost reports whether a task runs once and has no host, whatever other tasks find.
+func runsWithoutHost(t *engine.Task, s *engine.Scope) bool {
+	switch {
+	case t.Looping():
+		return false
+	case t.On == nil:
+		return true
+	case len(t.On.Tasks()) > 0:
+		return false
+	}
+	host, _, known, _ := evaluate.TargetHost(t, s) // with an error, it is not known
+	return known && host == ""
 }
