@@ -9,6 +9,8 @@ type Hook struct {
 	Range Range // of the block's header
 	// Inputs are the values of the variables that the hook declares.
 	Inputs []Input
+	// Warnings are as in Program.
+	Warnings Diagnostics
 	// Bind returns the tasks as a program of two phases, before and after; either may be empty. host is
 	// that of the member, and "" for a hook of the run. status says how the run stands, and may be unknown.
 	Bind func(host string, status cty.Value) (*Program, Diagnostics)

@@ -30,6 +30,7 @@ type Program struct {
 	Templates map[string]string // path to digest, of every template file read
 	Inputs    []Input
 	Changes   []SiteChange // those that site playbooks make, of called playbooks too
+	Warnings  Diagnostics  // about its text and that of called playbooks, which each plan repeats
 
 	Cluster Cluster
 	// Read says in a few words what was read from the hosts because the inventory does

@@ -182,6 +182,7 @@ func (b binder) buildProgram(bound *bindings) *engine.Program {
 		Inventory: b.digest,
 		Templates: p.loader.templates.Digests(),
 		Changes:   p.Changes(),
+		Warnings:  p.planWarnings,
 		Cluster:   b.cluster,
 		Read:      b.inv.Read,
 		Hosts:     b.hosts,

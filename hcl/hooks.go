@@ -109,7 +109,7 @@ func (hs *Hooks) Bind(inv *inventory.Inventory, v Values, id engine.Identity, pl
 func (b binder) bindHook(h loadedHook, env []string, playbook string) *engine.Hook {
 	inputs, found := b.assignHookValues(h, env)
 	return &engine.Hook{
-		Name: h.Header.Name, Kind: h.block.Kind, Range: *diag.Range(h.Header.Range), Inputs: inputs,
+		Name: h.Header.Name, Kind: h.block.Kind, Range: *diag.Range(h.Header.Range), Inputs: inputs, Warnings: h.planWarnings,
 		Bind: func(host string, status cty.Value) (*engine.Program, engine.Diagnostics) {
 			if found.HasErrors() {
 				return nil, found

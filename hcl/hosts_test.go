@@ -1,13 +1,16 @@
 package hcl_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 const phaseWithHosts = `playbook "b" {
@@ -81,6 +84,63 @@ func TestHostsOfPhaseMistakes(t *testing.T) {
 	} {
 		if _, ds := loadFiles("s.hcl", sitePlaybook("b.hcl", site), "b.hcl", phaseWithHosts); len(ds) != 1 || !strings.Contains(ds[0].Summary, want) {
 			t.Errorf("%s: got %v, want %s", site, ds, want)
+		}
+	}
+}
+
+// TestLocalTaskInPhaseWithHosts puts a task in each place, and follows both pieces of advice of its warning.
+func TestLocalTaskInPhaseWithHosts(t *testing.T) {
+	const task = "task \"exec\" \"x\" {\nargv = [\"true\"]\nHOSTS\n}\n"
+	inPhase := func(text string) string { return strings.Replace(phaseWithHosts, "rescue {", text+"rescue {", 1) }
+	extension := func(site, base string) []string { return []string{sitePlaybook("b.hcl", site), "b.hcl", base} }
+	advised := regexp.MustCompile(`write (on.*?) in the task`)
+	for name, files := range map[string][]string{
+		"phase":    {inPhase(task)},
+		"rescue":   {strings.Replace(phaseWithHosts, "rescue {", "rescue {\n"+task, 1)},
+		"always":   {strings.Replace(phaseWithHosts, "rescue {", "always {\n"+task, 1)},
+		"fragment": {inPhase("include \"f\" {}\n"), "fragments/f.hcl", task},
+		"called":   {"playbook \"p\" { language = 1 }\ntask \"playbook\" \"c\" { source = \"b.hcl\" }\n", "b.hcl", inPhase(task)},
+		"inserted": extension(strings.Replace(task, "HOSTS", "after = task.taken\nHOSTS", 1), phaseWithHosts),
+		"cleanup":  extension("phase \"p\" {\nalways {\n"+task+"}\n}", phaseWithHosts),
+		"override": extension("override \"x\" {\ntimeout = \"1m\"\nHOSTS\n}", inPhase(strings.Replace(task, "HOSTS", "", 1))),
+	} {
+		t.Run(name, func(t *testing.T) {
+			// load returns the details of the warnings, of which it expects count.
+			load := func(hosts string, count int) (details string) {
+				all := []string{"p.hcl"}
+				for _, text := range files {
+					all = append(all, strings.Replace(text, "HOSTS", hosts, 1))
+				}
+				p, ds := loadFiles(all...)
+				program, more := p.Bind(demoInventory(t), hcl.Values{}, testRun())
+				if len(ds) != count || program == nil || len(program.Warnings) != count {
+					t.Fatalf("with %q: got %#v and %v, want %d warnings, also in the program", hosts, ds, more, count)
+				}
+				for _, d := range ds {
+					details += d.Detail
+				}
+				return details
+			}
+			advice := advised.FindAllStringSubmatch(load("", 1), -1)
+			if len(advice) != 2 {
+				t.Fatalf("got the advice %q, want two arguments", advice)
+			}
+			for _, match := range advice {
+				load(match[1], 0)
+			}
+		})
+	}
+}
+
+// TestLocalTaskOfEarlierRelease loads a shipped playbook as a resumed run does, from the run's copy.
+func TestLocalTaskOfEarlierRelease(t *testing.T) {
+	old := strings.Replace(phaseWithHosts, "rescue {", "task \"exec\" \"x\" { argv = [\"true\"] }\nrescue {", 1)
+	shipped := fstest.MapFS{"b.hcl": {Data: []byte(old)}}
+	for text, want := range map[string]int{old: 0, old + "# edited by a site\n": 1} {
+		read := func(string) ([]byte, error) { return []byte(text), nil }
+		_, ds := hcl.Load("playbooks/b.hcl", hcl.Options{Types: tasks.Types(), ReadFile: read, Shipped: shipped})
+		if len(ds) != want {
+			t.Errorf("got %d findings, want %d for\n%s", len(ds), want, text)
 		}
 	}
 }

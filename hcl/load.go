@@ -19,11 +19,13 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/hcl/v2"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -57,6 +59,7 @@ type Playbook struct {
 	uses    sync.Map // *syntax.Expr to *uses, of those that were asked for
 
 	ownTemplates map[string][]engine.OwnTemplate // by task
+	planWarnings engine.Diagnostics              // see engine.Program.Warnings
 }
 
 // loader loads a playbook and those that it calls, which share it.
@@ -170,7 +173,36 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 	p.Playbook = checked
 	p.digest = p.computeDigest()
 	p.ownTemplates = s.findOwnTemplates(p)
-	return p, diag.Sort(s.moveToCopies(append(found, more...), layers...))
+	more = slices.DeleteFunc(more, s.isShippedLocalTask)
+	found = diag.Sort(s.moveToCopies(append(found, more...), layers...))
+	p.planWarnings = p.listPlanWarnings(found)
+	return p, found
+}
+
+// isShippedLocalTask reports whether a finding warns that a shipped task runs on this machine. A run of an earlier
+// release has copies of such tasks, and the operator cannot edit them.
+func (s *loader) isShippedLocalTask(d engine.Diagnostic) bool {
+	if d.Code != string(diag.RunsLocally) {
+		return false
+	}
+	file := d.Subject.File
+	name, hasShippedPath := strings.CutPrefix(file, "playbooks/") // as when it is run by its name
+	return isShipped(file) || (hasShippedPath && s.equalsShipped(name, s.sources[file]))
+}
+
+// listPlanWarnings returns the findings that a plan repeats, with those of the called playbooks.
+func (p *Playbook) listPlanWarnings(found engine.Diagnostics) engine.Diagnostics {
+	warnings := lists.Filter(found, diag.IsRepeatedInPlan)
+	var called []*Playbook
+	for _, t := range p.Tasks {
+		if callee := p.callees[t.Task]; callee != nil {
+			called = lists.AppendNew(called, callee)
+		}
+	}
+	for _, callee := range called {
+		warnings = append(warnings, callee.planWarnings...)
+	}
+	return warnings
 }
 
 // decodeFile parses and decodes one file, with its fragments.

@@ -20,6 +20,7 @@ func (c *checker) checkTask(t *Task) {
 		c.reportUnknownType(t)
 	}
 	c.checkTargets(t)
+	c.warnRunsLocally(t)
 	at := base
 	if t.ForEach != nil {
 		v, _ := c.checkExpression(t.ForEach, base, LoopValues)

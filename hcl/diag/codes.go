@@ -86,6 +86,7 @@ const (
 	UnquotedInShell Code = "EP1405"
 	NoConnection    Code = "EP1406"
 	WrittenTwice    Code = "EP1407"
+	RunsLocally     Code = "EP1408"
 )
 
 // Secrets.
@@ -257,6 +258,7 @@ func playbookCodes() []Entry {
 		{UnquotedInShell, "a shell script contains a value without quoting", "write ${shellquote(...)}"},
 		{NoConnection, "parallel is written without on_each, or become without a host", "remove the argument, or write on_each or on"},
 		{WrittenTwice, "two tasks of a phase write the same file on the same host", "write the file once"},
+		{RunsLocally, "a task runs on this machine, although its phase names hosts", "name the hosts in the task, or write on = localhost"},
 
 		{SecretOnCommandLine, "a sensitive value is on a command line, where every user of the host can see it", "pass it in env or stdin"},
 		{SecretShown, "a sensitive value would be shown", "use another value there"},

@@ -176,3 +176,7 @@ func DidYouMean(word string, candidates []string) string {
 	}
 	return ""
 }
+
+// IsRepeatedInPlan reports whether a warning about a playbook's text is also among the notes of its plans, because
+// whoever confirms or approves a plan has to know it.
+func IsRepeatedInPlan(d engine.Diagnostic) bool { return d.Code == string(RunsLocally) }

@@ -79,7 +79,7 @@ func playbookBlocks() []Block {
 		{Name: `phase "NAME"`, Doc: "A named group of tasks, with rescue and always tasks of its own. The plan shows the tasks by phase. If a phase that has a rescue fails, resume starts it again from its first task.", Arguments: []Argument{
 			text("description", "What the phase is for."),
 			{Name: "when", Type: "bool", Default: "true", Doc: "Whether the phase runs. If false, its rescue and always tasks are skipped too."},
-			{Name: "on", Type: "host", Default: "none", Doc: "The default host for the tasks in this block that require a host."},
+			{Name: "on", Type: "host", Default: "none", Doc: "The default host for the tasks in this block that require a host. Types that can also run on this machine, such as exec, do not take it."},
 			{Name: "on_each", Type: "list(host)", Default: "none", Doc: "Like on, for several hosts. A task finishes on all hosts before the next task starts."},
 			{Name: "on_all", Type: "list(host)", Default: "none", Doc: "Like on_each, but on all hosts at the same time."},
 			{Name: "before", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase precedes, as phase.NAME. A block with the name of a phase of the base has neither before nor after, and adds its rescue and always tasks to that phase."},

@@ -174,3 +174,16 @@ func (f *File) noteRename(at hcl.Range, text string) {
 	f.renames = slices.DeleteFunc(f.renames, func(e Edit) bool { return e.Start == at.Start.Byte })
 	f.renames = append(f.renames, Edit{at.Start.Byte, at.End.Byte, text})
 }
+
+// CurrentText is Text with the names that hidden declarations have got, so that it means the same in a site playbook.
+func (e *Expr) CurrentText() string {
+	at := e.Range()
+	text := e.Text()
+	lastFirst := func(a, b Edit) int { return b.Start - a.Start }
+	for _, rename := range slices.SortedFunc(slices.Values(e.File.renames), lastFirst) {
+		if at.ContainsOffset(rename.Start) {
+			text = text[:rename.Start-at.Start.Byte] + rename.Text + text[rename.End-at.Start.Byte:]
+		}
+	}
+	return text
+}

@@ -34,7 +34,7 @@ func (o *Operation) Plan(ctx context.Context) (*Plan, error) {
 	if p.Plan == nil { // another process works on the run
 		return nil, &runs.LockedError{Cluster: o.op.Program.Cluster.Name}
 	}
-	o.view.Findings(p.Notes, o.op.Sources)
+	o.view.Findings(operation.ListNewNotes(p.Plan), o.op.Sources)
 	return &Plan{plan: p, text: o.view.clean(render.Paint{}.Plan(p.Plan, "run "+o.ID(), p.Outlook))}, nil
 }
 

@@ -54,6 +54,7 @@ type Record struct {
 	Outputs       map[string]OutputRecord `json:"outputs,omitempty"`
 	Counts        map[string]int          `json:"counts,omitempty"`
 	Headline      map[string][]string     `json:"headline,omitempty"` // the top of a plan: will, tolerates, if_it_fails
+	Warnings      []string                `json:"warnings,omitempty"` // of a plan's summary: their titles
 	Failure       *FailureRecord          `json:"failure,omitempty"`
 	CarryOver     []runs.CarriedValue     `json:"carry_over,omitempty"` // of summary: changes of managed files
 	Diagnostic    json.RawMessage         `json:"diagnostic,omitempty"`
@@ -234,7 +235,7 @@ func PlanRecords(p *runs.Plan, now time.Time) []Record {
 		rs = append(
 			rs,
 			Record{Level: "info", Message: "outputs", Timestamp: now, Type: "outputs", Run: p.Identity.ID, Outputs: Outputs(p.Outputs)},
-			Record{Level: "info", Message: Counts(p.Counts), Timestamp: now, Type: "summary", Run: p.Identity.ID, Status: "planned", Counts: countsRecord(p.Counts), Headline: headlineRecord(p)},
+			Record{Level: "info", Message: Counts(p.Counts), Timestamp: now, Type: "summary", Run: p.Identity.ID, Status: "planned", Counts: countsRecord(p.Counts), Headline: headlineRecord(p), Warnings: listWarnings(p)},
 		)
 	}
 	return rs

@@ -88,15 +88,20 @@ func summaryFacts(plan *runs.Plan, o *planfile.Outlook, isBrief bool) []Fact {
 	if len(risks) > 0 {
 		facts = append(facts, Fact{"Careful", risks})
 	}
-	var warnings []string
-	for _, d := range plan.Notes {
-		summary, _, _ := strings.Cut(d.Summary, ": ") // in a saved plan, the detail follows
-		warnings = lists.AppendNew(warnings, cleanLine(summary)+" (see above the tasks)")
-	}
+	warnings := lists.Map(listWarnings(plan), func(title string) string { return title + " (see above the tasks)" })
 	if len(warnings) > 0 {
 		facts = append(facts, Fact{"Warning", warnings})
 	}
 	return facts
+}
+
+// listWarnings returns the titles of a plan's warnings, each once.
+func listWarnings(plan *runs.Plan) (titles []string) {
+	for _, d := range plan.Notes {
+		title, _, _ := strings.Cut(d.Summary, ": ") // in a saved plan, the detail follows
+		titles = lists.AppendNew(titles, cleanLine(title))
+	}
+	return titles
 }
 
 // breakFacts returns the facts with one text for each line.

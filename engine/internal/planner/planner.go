@@ -129,6 +129,10 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		return nil, err
 	}
 	m.listLosses()
+	m.addWarnings(p.Warnings)
+	for _, h := range p.Hooks {
+		m.addWarnings(h.Warnings)
+	}
 	m.warnOfLogouts(ctx)
 	m.warnOfManagedFiles()
 	m.warnOfUnusedTemplates()

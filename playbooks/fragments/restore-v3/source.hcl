@@ -59,6 +59,7 @@ task "etcd_backup_fetch" "fetch" {
 
 task "etcd_snapshot_status" "offered_here" {
   when            = !local.saves && var.snapshot_on == null
+  on              = localhost
   path            = coalesce(local.snapshot, local.file)
   server_version  = local.server
   skip_hash_check = var.snapshot_from_data_dir

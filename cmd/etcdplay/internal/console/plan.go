@@ -33,7 +33,7 @@ func (ui *Console) PrintPlan(plan *runs.Plan, title string, outlook *planfile.Ou
 	if !ui.JSON && !ui.Screen.Warn.Verbose {
 		plan.Notes = slices.DeleteFunc(slices.Clone(plan.Notes), isShippedEmptyLoop)
 	}
-	ui.Findings(plan.Notes, sources)
+	ui.Findings(operation.ListNewNotes(plan), sources)
 	if ui.Site.Scenario() != "" { // as in a rehearsal, its commands are not run
 		plan.Identity.Rehearsal = true
 	}

@@ -184,6 +184,18 @@ func TestDiagnostics(t *testing.T) {
 	}
 }
 
+func TestWarningOfLocalTask(t *testing.T) {
+	e := startEditor(t)
+	e.write("p.hcl", head+`phase "p" {
+  on_all = cluster.members
+  task "stat" "there" { path = "/a" }
+  task "exec" "here" { argv = ["true"] }
+}`)
+	if got, want := e.marked("p.hcl"), `task "exec" "here"`; got != want {
+		t.Errorf("got %q, want %q: %v", got, want, e.diagnostics("p.hcl"))
+	}
+}
+
 func TestUnsavedFragment(t *testing.T) {
 	user := head + "include \"part\" {}\noutput \"o\" { value = local.a }\n"
 	e := startEditor(t, "fragments/part.hcl", "locals { a = 1 }\n", "p.hcl", user)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // Plan is what a run would do.
@@ -164,4 +166,9 @@ func (op *Operation) planRest(ctx context.Context, progress func(runs.Event)) (*
 	}
 	op.Scrub.AddPlan(rest)
 	return &Plan{Plan: rest}, nil
+}
+
+// ListNewNotes returns the notes of a plan, without those that were shown when its playbook and hooks were loaded.
+func ListNewNotes(plan *runs.Plan) engine.Diagnostics {
+	return slices.DeleteFunc(slices.Clone(plan.Notes), diag.IsRepeatedInPlan)
 }
