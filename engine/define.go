@@ -64,6 +64,8 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		bad("a read needs Observe")
 	case s.Effect == Read && (s.Apply != nil || s.Settle != nil || s.Guard != nil):
 		bad("a read has nothing to apply, to settle or to guard")
+	case s.Effect != Read && (s.SensitiveOf != nil || s.Recall != nil):
+		bad("SensitiveOf and Recall belong to a read")
 	case (s.Gone == nil) != (len(s.Sets) == 0):
 		bad("Gone and Sets belong together")
 	case s.Await != nil && (s.Effect != Read || !t.ArgType().HasAttribute("wait_for")):
@@ -102,6 +104,9 @@ type taskImpl interface {
 	check(args cty.Value) error
 	observe(ctx context.Context, l Look, args cty.Value) (State, error)
 	report(args cty.Value, s State) cty.Value
+	sensitive(args cty.Value) []string
+	recalls() bool
+	recall(ctx context.Context, l Look, args, recorded cty.Value) (cty.Value, error)
 	waits() bool
 	await(args, results cty.Value) error
 	plan(p Planning, args cty.Value, s State) (Planned, cty.Value)
@@ -246,7 +251,41 @@ func (d defined[A, S, R]) observe(ctx context.Context, l Look, args cty.Value) (
 
 func (d defined[A, S, R]) report(args cty.Value, s State) cty.Value {
 	a, _ := d.in(args)
-	return d.out(d.spec.Report(a, d.st(s)), nil)
+	return d.markSensitive(args, d.out(d.spec.Report(a, d.st(s)), nil))
+}
+
+func (d defined[A, S, R]) sensitive(args cty.Value) []string {
+	if d.spec.SensitiveOf == nil {
+		return nil
+	}
+	a, _ := d.in(args)
+	return d.spec.SensitiveOf(a)
+}
+
+// markSensitive marks the results that the arguments make sensitive. Null hides nothing, and so can be recorded.
+func (d defined[A, S, R]) markSensitive(args, results cty.Value) cty.Value {
+	names := d.sensitive(args)
+	if len(names) == 0 {
+		return results
+	}
+	attrs := results.AsValueMap()
+	for _, name := range names {
+		if !attrs[name].IsNull() {
+			attrs[name] = attrs[name].Mark(Sensitive)
+		}
+	}
+	return cty.ObjectVal(attrs)
+}
+
+func (d defined[A, S, R]) recalls() bool { return d.spec.Recall != nil }
+
+func (d defined[A, S, R]) recall(ctx context.Context, l Look, args, recorded cty.Value) (cty.Value, error) {
+	a, _ := d.in(args)
+	r, err := d.spec.Recall(ctx, l, a, d.res(recorded))
+	if err != nil {
+		return cty.NilVal, err
+	}
+	return d.markSensitive(args, d.out(r, nil)), nil
 }
 
 func (d defined[A, S, R]) waits() bool { return d.spec.Await != nil }
@@ -274,7 +313,7 @@ func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, ct
 		})
 	}
 	planned, r := d.spec.Plan(p, a, d.st(s))
-	return planned, d.out(r, planned.Unknown)
+	return planned, d.markSensitive(args, d.out(r, planned.Unknown))
 }
 
 func (d defined[A, S, R]) prepares() bool { return d.spec.Prepare != nil }
@@ -372,7 +411,7 @@ func (d defined[A, S, R]) model(host string, args cty.Value, w *world.World) (ct
 	if !ok {
 		return cty.NilVal, false
 	}
-	return d.out(r, later), true
+	return d.markSensitive(args, d.out(r, later)), true
 }
 
 func (d defined[A, S, R]) state(raw json.RawMessage) (State, error) {

@@ -81,6 +81,7 @@ type Spec[A, S, R any] struct {
 
 	// Prepare does slow work of Observe ahead, and leaves the result in Look.Kept. A plan calls it at its start, beside
 	// its other reads, for a task without a host that runs for certain. Arguments that need results of tasks are zero.
+	// A read that may run without a host also gets none for on = localhost.
 	Prepare func(ctx context.Context, l Look, a A)
 
 	// Observe reads the present state. For a read type, Report makes R from S.
@@ -89,6 +90,15 @@ type Spec[A, S, R any] struct {
 	// Report turns what a read observed into its results. Only and always for
 	// effect Read, and for a type whose EffectOf may say Read.
 	Report func(a A, s S) R
+
+	// SensitiveOf names the results of a read that are sensitive with these arguments. Unknown arguments are zero.
+	// A map among them is taken to have mostly ordinary texts, such as "true" or a host's name. These are not
+	// removed from other output, until a task or an output gets them.
+	SensitiveOf func(a A) []string
+
+	// Recall returns the results of a finished read to a resumed run. The run journal does not keep sensitive
+	// results, so these are zero in recorded. Nil means that the task is run again, if a later task needs it.
+	Recall func(ctx context.Context, l Look, a A, recorded R) (R, error)
 
 	// Await says why the results of a read are not yet what its argument wait_for asks for; nil if they are. A
 	// run repeats the task until its timeout, or as its retry block says. An error that wraps ErrStop ends that.

@@ -48,6 +48,23 @@ func (t *Type) Observe(ctx context.Context, l Look, args cty.Value) (State, erro
 // Report yields the results of a read type.
 func (t *Type) Report(args cty.Value, s State) cty.Value { return t.impl.report(args, s) }
 
+// SensitiveOf names the results that these arguments make sensitive, besides those that always are. The arguments
+// need not be known.
+func (t *Type) SensitiveOf(args cty.Value) []string {
+	if t.impl == nil {
+		return nil
+	}
+	return t.impl.sensitive(args)
+}
+
+// Recalls reports whether Recall may be called.
+func (t *Type) Recalls() bool { return t.impl != nil && t.impl.recalls() }
+
+// Recall returns the results of a finished read, with those that the run journal does not keep.
+func (t *Type) Recall(ctx context.Context, l Look, args, recorded cty.Value) (cty.Value, error) {
+	return t.impl.recall(ctx, l, args, recorded)
+}
+
 // Plan says what would be done, and the results it predicts. Unknown, Sensitive and
 // Observed of p are filled in here.
 func (t *Type) Plan(p Planning, args cty.Value, s State) (Planned, cty.Value) {

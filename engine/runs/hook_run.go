@@ -252,7 +252,7 @@ func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l history.
 		switch {
 		case progress.done[t.Name]:
 		case r.past.IsDone(walk.prefix + "task." + t.Name):
-			err = walk.past.RestoreResults(walk.prefix, t, progress.scope)
+			err = walk.restoreResults(ctx, t, progress.scope)
 		case missing != nil:
 			r.warnOfSkipped(l, t, missing)
 			progress.scope.Tasks[t.Name] = evaluate.SkippedResults(t)
@@ -283,10 +283,7 @@ func (r *runner) endPair(ctx context.Context, l history.HookLine, status string)
 		if _, known := progress.scope.Tasks[t.Name]; known {
 			continue
 		}
-		r.mu.Lock()
-		err := r.past.RestoreResults(l.Pair+"/", t, progress.scope)
-		r.mu.Unlock()
-		if err != nil {
+		if err := r.hookPhase(p, l).restoreResults(ctx, t, progress.scope); err != nil {
 			return hookError(l, err)
 		}
 	}

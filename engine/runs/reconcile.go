@@ -41,7 +41,7 @@ var (
 
 // takeRecorded takes the task's results from the journal. again is true if they have to be
 // read again, because they are volatile or were not recorded, and a later task needs them.
-func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err error) {
+func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.Value, again bool, err error) {
 	if l.Type != x.t.Type.Name {
 		return cty.NilVal, false, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task used to be of type %s", l.Type)
 	}
@@ -55,10 +55,14 @@ func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err
 	if l.Status != OK {
 		return evaluate.NullResults(x.t, l.Status), false, nil
 	}
-	if v, err = history.ConvertResults(x.t, v); err != nil {
+	if v, err = history.ConvertDone(x.t, l, v); err != nil {
 		return cty.NilVal, false, err
 	}
 	withheld := len(l.Results.Sensitive) > 0
+	if history.IsRecalled(x.t, l) {
+		v = x.recall(ctx, v)
+		withheld = false
+	}
 	isOutdated := x.t.Type.Volatile && !x.past.IsHeadingBack(x.runWalk.program, x.prefix, x.aborting)
 	if (isOutdated || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
 		if x.t.Type.Effect == engine.Read {
@@ -129,8 +133,8 @@ func (x *taskRun) isMadeAgain() bool {
 	})
 }
 
-// readAgain repeats a finished read.
-func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
+// readWith calls read with the host, the arguments and the timeout of a finished read, and returns its results.
+func (x *taskRun) readWith(ctx context.Context, read func(context.Context, engine.Look) (cty.Value, error)) (cty.Value, error) {
 	host, s, known, ds := evaluate.TargetHost(x.t, x.scope)
 	x.host, x.scope = host, s
 	if ds.HasErrors() {
@@ -152,21 +156,33 @@ func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
 	if err != nil {
 		return cty.NilVal, err
 	}
-	look := x.readOnlyLook(h)
-	if !x.closes() { // what it reads may be the effect of a task before it
-		if err := x.checkEffects(ctx, look); err != nil {
-			return cty.NilVal, err
-		}
-	}
-	x.emitStart(engine.Planned{})
-	state, err := x.t.Type.Observe(ctx, look, x.plain)
+	v, err := read(ctx, x.readOnlyLook(h))
 	if err != nil {
-		return cty.NilVal, fmt.Errorf("reading it again, because a later task needs it: %w", err)
+		return cty.NilVal, err
 	}
-	v := x.t.Type.Report(x.plain, state)
-	x.scrub.AddValue(v)
-	x.emitDone(nil, nil)
+	x.scrub.AddResults(x.t.Type, v)
 	return evaluate.WithStatus(v, OK), nil
+}
+
+// readAgain repeats a finished read.
+func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
+	v, err := x.readWith(ctx, func(ctx context.Context, look engine.Look) (cty.Value, error) {
+		if !x.closes() { // what it reads may be the effect of a task before it
+			if err := x.checkEffects(ctx, look); err != nil {
+				return cty.NilVal, err
+			}
+		}
+		x.emitStart(engine.Planned{})
+		state, err := x.t.Type.Observe(ctx, look, x.plain)
+		if err != nil {
+			return cty.NilVal, fmt.Errorf("reading it again, because a later task needs it: %w", err)
+		}
+		return x.t.Type.Report(x.plain, state), nil
+	})
+	if err == nil {
+		x.emitDone(nil, nil)
+	}
+	return v, err
 }
 
 // settleOpen finds out whether a change took effect that an earlier process began and did

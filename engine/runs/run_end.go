@@ -151,7 +151,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 	if x.leftOut != "" {
 		x.how, x.changed = LeftOut, false
 	}
-	x.scrub.AddValue(results)
+	x.scrub.AddResults(x.t.Type, results)
 	results = evaluate.WithStatus(results, OK)
 	if !results.IsWhollyKnown() {
 		return cty.NilVal, fmt.Errorf("a task of type %s returned an unknown result", x.t.Type.Name)

@@ -59,6 +59,9 @@ func (w *runWalk) evalOutputs(s *engine.Scope) ([]PlannedOutput, error) {
 		if ds.HasErrors() {
 			return nil, ds
 		}
+		if !v.IsWhollyKnown() {
+			return nil, fmt.Errorf("output %q needs a sensitive result that could not be read again", o.Name)
+		}
 		if o.Sensitive {
 			v = v.Mark(engine.Sensitive)
 			w.scrub.AddValue(v)
@@ -327,7 +330,7 @@ func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
 	p.emitStart()
 	l := p.past.Phases[p.key]
 	for _, t := range p.ph.Tasks {
-		if err := p.past.RestoreResults(p.prefix, t, s); err != nil {
+		if err := p.restoreResults(ctx, t, s); err != nil {
 			return err
 		}
 	}

@@ -196,7 +196,7 @@ func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place
 // the preconditions, and then does what the type does.
 func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 	if l, ok := x.past.Done[x.address]; ok {
-		v, again, err := x.takeRecorded(l)
+		v, again, err := x.takeRecorded(ctx, l)
 		if err != nil || !again {
 			return v, err
 		}

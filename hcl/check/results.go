@@ -2,9 +2,11 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -142,9 +144,10 @@ func (c *checker) resultValue(t *Task) cty.Value {
 		return t.results
 	}
 	attrs := map[string]cty.Value{"status": cty.UnknownVal(cty.String).RefineNotNull()}
+	sensitive := t.Type.SensitiveOf(constantArguments(t))
 	for _, r := range t.Type.Results {
 		v := cty.UnknownVal(r.Type)
-		if r.Sensitive {
+		if r.Sensitive || slices.Contains(sensitive, r.Name) {
 			v = eval.MarkSensitive(v)
 		}
 		attrs[r.Name] = v
@@ -160,6 +163,24 @@ func (c *checker) resultValue(t *Task) cty.Value {
 	}
 	t.results = cty.ObjectVal(attrs)
 	return t.results
+}
+
+// constantArguments returns the arguments of a task. Only literals are known, because a local may need the task's
+// results before the task is checked.
+func constantArguments(t *Task) cty.Value {
+	args := make(map[string]cty.Value, len(t.Type.Args))
+	for _, a := range t.Type.Args {
+		args[a.Name] = cty.UnknownVal(a.Type)
+		x := t.Arg(a.Name)
+		if x == nil {
+			continue
+		}
+		literal, isLiteral := x.Expression.(*hclsyntax.LiteralValueExpr)
+		if isLiteral && literal.Val.Type().Equals(a.Type) {
+			args[a.Name] = literal.Val
+		}
+	}
+	return cty.ObjectVal(args)
 }
 
 // resultType returns the type of the results of one round of a task.

@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -70,7 +71,7 @@ func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) e
 		if err != nil {
 			return cty.NilVal, outcome.Errorf(outcome.ErrState, "results of %s: %w", address, err)
 		}
-		return ConvertResults(t, v)
+		return ConvertDone(t, l, v)
 	}
 	if !t.Looping() {
 		v, err := one(base)
@@ -110,10 +111,33 @@ func (f *State) IsStillNeeded(p *engine.Program, prefix string, t *engine.Task) 
 	return slices.ContainsFunc(p.Outputs, func(o *engine.Output) bool { return evaluate.ExprRefersTo(o.Value, t.Name) })
 }
 
-// ConvertResults returns recorded results in the form that the type has now. A result that
+// IsRecalled reports whether the line lacks sensitive results that the task's type can recall.
+func IsRecalled(t *engine.Task, l DoneLine) bool {
+	return t.Type.Recalls() && len(l.Results.Sensitive) > 0
+}
+
+// ConvertDone is convertResults for the decoded results of a line. Those that have to be recalled are unknown, and
+// not null: a playbook would take null for a key or a setting that does not exist.
+func ConvertDone(t *engine.Task, l DoneLine, v cty.Value) (cty.Value, error) {
+	v, err := convertResults(t, v)
+	if err != nil || !IsRecalled(t, l) {
+		return v, err
+	}
+	attrs := v.AsValueMap()
+	for _, path := range l.Results.Sensitive {
+		name, _, _ := strings.Cut(strings.TrimPrefix(path, "."), "[")
+		name, _, _ = strings.Cut(name, ".")
+		if withheld, ok := attrs[name]; ok {
+			attrs[name] = cty.UnknownVal(withheld.Type())
+		}
+	}
+	return cty.ObjectVal(attrs), nil
+}
+
+// convertResults returns recorded results in the form that the type has now. A result that
 // was added in a later release than the run's is null: the run's playbook does not use it.
 // A result of another type is an error.
-func ConvertResults(t *engine.Task, v cty.Value) (cty.Value, error) {
+func convertResults(t *engine.Task, v cty.Value) (cty.Value, error) {
 	if t.Call != nil {
 		return v, nil
 	}

@@ -31,10 +31,12 @@ func (w *planWalk) leavesAlone(t *engine.Type, args cty.Value) bool {
 	return true
 }
 
-// mayShareKeys reports whether an earlier change may write keys that a task is about, where one of both has a prefix.
+// mayShareKeys reports whether an earlier change may write keys that a task is about, where one of both has a prefix
+// or the task only reads.
 func mayShareKeys(earlier *engine.Type, earlierArgs cty.Value, t *engine.Type, args cty.Value) bool {
 	const prefix = "prefix"
-	if !slices.Contains(earlier.Declares, prefix) && !slices.Contains(t.Declares, prefix) {
+	hasPrefix := slices.Contains(earlier.Declares, prefix) || slices.Contains(t.Declares, prefix)
+	if !hasPrefix && t.Effect != engine.Read {
 		return false
 	}
 	if len(earlier.Declares) == 0 { // it may be a restore of keys

@@ -88,7 +88,7 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	if err != nil || l.Type != t.Type.Name {
 		return cty.NilVal, false
 	}
-	withheld := len(l.Results.Sensitive) > 0
+	withheld := len(l.Results.Sensitive) > 0 && !history.IsRecalled(t, l)
 	isOutdated := t.Type.Volatile && !w.resumed.past.IsHeadingBack(w.program, w.prefix, w.resumed.closes)
 	isFinishedRead := l.Status == outcome.OK && t.Type.Effect == engine.Read
 	if isFinishedRead && (isOutdated || withheld) && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) {
@@ -101,7 +101,7 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	}
 	if e.Skipped {
 		e.Results = evaluate.NullResults(t, outcome.Skipped)
-	} else if e.Results, err = history.ConvertResults(t, v); err != nil {
+	} else if e.Results, err = history.ConvertDone(t, l, v); err != nil {
 		return cty.NilVal, false
 	} else if withheld {
 		e.Results = evaluate.UnknownResults(t)

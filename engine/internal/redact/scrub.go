@@ -106,6 +106,24 @@ func (s *Scrubber) AddValue(v cty.Value) {
 	s.addMarked(v, false)
 }
 
+// AddResults is AddValue for the results of a task, whose type may be nil. Of a map that only the task's arguments
+// have made sensitive, it adds what looks like a secret: see engine.Spec.SensitiveOf.
+func (s *Scrubber) AddResults(t *engine.Type, results cty.Value) {
+	isObject := results != cty.NilVal && results.Type().IsObjectType() && results.IsKnown() && !results.IsNull()
+	if t == nil || !isObject || results.IsMarked() {
+		s.AddValue(results)
+		return
+	}
+	for name, v := range results.AsValueMap() {
+		isOrdinaryMap := func(r engine.Result) bool { return r.Name == name && r.Type.IsMapType() && !r.Sensitive }
+		if v.IsMarked() && slices.ContainsFunc(t.Results, isOrdinaryMap) {
+			s.addAll(engine.SecretsIn(v))
+		} else {
+			s.AddValue(v)
+		}
+	}
+}
+
 // AddInput adds the value of a variable if it is sensitive. Of one that only contains a secret, it adds that.
 func (s *Scrubber) AddInput(in engine.Input) {
 	if in.Sensitive && !in.Undeclared && in.Value != cty.NilVal {
@@ -124,7 +142,7 @@ func (s *Scrubber) AddPlan(p *planner.Plan) {
 	}
 	for _, e := range p.Entries {
 		s.AddValue(e.Args)
-		s.AddValue(e.Results)
+		s.AddResults(e.Definition, e.Results)
 		s.addAll(e.Secrets)
 	}
 	for _, out := range p.Outputs {
