@@ -16,7 +16,7 @@ var subjects = []struct{ title, names string }{
 	{"Units, hosts", "systemd_unit systemd_dropin systemd_timer systemd_journal reboot"},
 	{"Members", "etcd_health etcd_members etcd_member_add etcd_member_promote etcd_member_remove etcd_member_update etcd_move_leader etcd_clients"},
 	{"Settings", "etcd_configure etcd_settings etcd_flags etcd_service etcd_outdated etcd_certificates"},
-	{"Keys, users", "etcd_key etcd_keys etcd_keys_delete etcd_keys_compare etcd_keys_restore etcd_user etcd_role etcd_auth"},
+	{"Keys, users", "etcd_key etcd_key_value etcd_keys etcd_keys_delete etcd_keys_compare etcd_keys_restore etcd_user etcd_role etcd_auth"},
 	{"Space", "etcd_space etcd_compact etcd_defragment etcd_disarm"},
 	{"Snapshots", "etcd_snapshot_save etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_member"},
 	{"Steps of backups", "etcd_backup_begin etcd_backup_store etcd_backup_prune etcd_backup_done etcd_backup_remove etcd_backup_recorded etcd_backup_fetch"},

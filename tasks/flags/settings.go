@@ -26,7 +26,7 @@ func Settings() *engine.Type {
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true,
 		Usual:   engine.Usual{Seconds: 0.2},
 		Remedy:  "Install what is missing on that host, or correct the file.",
-		Observe: observeHost, Plan: planSettings,
+		Observe: observeHost, Plan: planSettings, SensitiveOf: sensitiveOfSettings, Recall: recallSettings,
 		Report: func(_ settingsArgs, r settingsResults) settingsResults { return r },
 	})
 }
@@ -35,6 +35,9 @@ type settingsArgs struct {
 	Unit     *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 	MovesLog bool    `play:"moves_log" doc:"The playbook also moves a WAL that is outside the data directory, so that is not a problem." default:"false"`
 	Joins    bool    `play:"joins" doc:"A new member is to start on this host, so it is a problem if the member could not create its data and WAL in the right directories." default:"false"`
+
+	Values    bool  `play:"values" doc:"Also return all settings, in the results values and running_values." default:"false"`
+	Sensitive *bool `play:"sensitive" doc:"Whether values and running_values are sensitive, and so are neither shown nor recorded. A resumed run then reads them again, as they are at that time." default:"true"`
 }
 
 type settingsResults struct {
@@ -57,6 +60,9 @@ type settingsResults struct {
 	ClientURLs []string `play:"client_urls" doc:"The URLs that the member advertises to clients."`
 
 	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its WAL through a symbolic link. With moves_log, wal_dir is then where the link points. A new WAL does not keep the link, so a playbook that creates a WAL sets wal-dir."`
+
+	Values  *map[string]string `play:"values" json:"-" doc:"The settings of the next start, by the name of the flag without leading dashes. Flags that are not set are missing. It is null without values = true, or if not all settings can be determined. It is sensitive, unless sensitive = false."`
+	Running *map[string]string `play:"running_values" json:"-" doc:"Like values, for the running etcd process; also null if none runs. A configuration file is read as it is now."`
 }
 
 func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
@@ -66,9 +72,14 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 	c := l.Cluster
 	c.Unit = a.unit(c)
 	h, err := inspect.Read(ctx, l.Host, c)
-	switch m := h.Manager; {
-	case err != nil:
+	if err != nil {
 		return st, err
+	}
+	if a.Values {
+		st.Values = listValues(h.Next)
+		st.Running = listValues(h.Now)
+	}
+	switch m := h.Manager; {
 	case m.Name != "":
 		st.Manager = m.Name
 		st.addProblem("%s runs etcd (%s), and only that tool may change this member. %s", m.Name, m.At, m.Advice())

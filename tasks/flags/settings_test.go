@@ -219,3 +219,41 @@ func TestMaskedUnit(t *testing.T) {
 		t.Errorf("got %#v", r)
 	}
 }
+
+func TestSettingsValues(t *testing.T) {
+	here, err := local.Dial("localhost")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{"/env": "ETCD_NAME=a\nETCD_IMAGE_TAG=v3.5.0\n", "/c": "name: b\n"}
+	text, none := cty.StringVal, cty.NullVal(cty.Map(cty.String))
+	merged := cty.MapVal(map[string]cty.Value{"name": text("a"), "auto-tls": text("true")})
+	visible := map[string]cty.Value{"values": cty.True, "sensitive": cty.False}
+	for name, c := range map[string]struct {
+		flag string
+		args map[string]cty.Value
+		want cty.Value
+	}{
+		"not asked for":        {"--auto-tls", map[string]cty.Value{}, none},
+		"sensitive by default": {"--auto-tls", map[string]cty.Value{"values": cty.True}, merged.Mark(engine.Sensitive)},
+		"flags and variables":  {"--auto-tls", visible, merged},
+		"a configuration file": {"--config-file=/c", visible, cty.MapVal(map[string]cty.Value{"name": text("b"), "config-file": text("/c")})},
+		"not determined":       {"--config-file=/never", visible, none},
+	} {
+		u := conn.Unit{LoadState: "loaded", ExecStart: [][]string{{someEtcd(t), c.flag}}, EnvironmentFiles: []string{"/env"}}
+		l := engine.Look{Host: host{here, u, files}, Cluster: engine.Cluster{Unit: "etcd.service", DataDir: "/never/made"}}
+		typ := flags.Settings()
+		args := enginetest.Args(typ, c.args)
+		st, err := typ.Observe(t.Context(), l, args)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := typ.Report(args, st)
+		if got := r.GetAttr("values"); !got.RawEquals(c.want) {
+			t.Errorf("%s: got %#v, want %#v", name, got, c.want)
+		}
+		if got := r.GetAttr("running_values"); !got.RawEquals(none) {
+			t.Errorf("%s: got %#v without a process, want null", name, got)
+		}
+	}
+}

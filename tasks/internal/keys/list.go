@@ -99,11 +99,14 @@ func readListing(ctx context.Context, l engine.Look, prefix string) (s listing, 
 // spellName returns a name as it is, unless a playbook's strings cannot hold it unchanged.
 func spellName(name []byte) string {
 	text := string(name)
-	if utf8.ValidString(text) && cty.NormalizeString(text) == text {
+	if isText(text) {
 		return text
 	}
 	return keyset.Show(name)
 }
+
+// isText reports whether a playbook's strings can hold these bytes unchanged.
+func isText(text string) bool { return utf8.ValidString(text) && cty.NormalizeString(text) == text }
 
 func planList(p engine.Planning, a listArgs, s listing) (engine.Planned, listResults) {
 	if !p.Observed {
