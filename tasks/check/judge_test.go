@@ -402,7 +402,7 @@ func TestJudge(t *testing.T) {
 		"an old release": {
 			members: 1, change: func(f *fixture) { f.Cluster.Members[0].Version = "3.5.1" },
 			want:  "critical version-loses-data a\nnote no-tolerance cluster",
-			cause: "has a bug: A member that crashes", command: "etcdplay run upgrade --var to=3.5.35 --var allow_downtime=true",
+			cause: "has a bug: A member that crashes", command: "etcdplay run upgrade --var to=3.5.37 --var allow_downtime=true",
 		},
 		"an old release of kubeadm": {
 			change: func(f *fixture) {

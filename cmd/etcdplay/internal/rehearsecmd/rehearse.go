@@ -187,7 +187,7 @@ func checkRehearsal(ui *console.Console, ref string, r *rehearsing) (*hcl.Playbo
 	if err != nil {
 		return nil, err
 	}
-	if len(r.etcds) > 0 && pb.Runs("etcd2_members") {
+	if len(r.etcds) > 0 && pb.Serves(engine.RecoversCluster) { // which needs the v2 API
 		o.API = 2
 	}
 	if err := checkUpgradable(pb, *o); err != nil {

@@ -2,12 +2,12 @@ package gather
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/etcd2"
 )
 
 // RecentRuns is the runs of this machine that are at work or were interrupted, of all clusters.
@@ -62,9 +62,14 @@ func readRuns(l engine.Look, hosts []*facts.Host, working *runs.Holder, recent *
 		found = append(found, facts.Run{
 			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
 			Open:    slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
-			UsesV2:  slices.ContainsFunc(r.Tasks, func(t runs.RecordedTask) bool { return strings.HasPrefix(t.Type, "etcd2_") }),
+			UsesV2:  usesV2(r),
 			Rejoins: r.HasTrueVariable("rejoin"),
 		})
 	}
 	return found
+}
+
+func usesV2(r *runs.Record) bool {
+	v2Types := lists.Map(etcd2.Types(), func(t *engine.Type) string { return t.Name })
+	return slices.ContainsFunc(r.Tasks, func(t runs.RecordedTask) bool { return slices.Contains(v2Types, t.Type) })
 }
