@@ -106,7 +106,8 @@ type Host interface {
 	// WriteFile replaces the file at path atomically. It writes a temporary file in the
 	// same folder, compares its size and SHA-256 with those of f, sets its mode and
 	// owner, and renames it. The folder must exist. A symbolic link at path is replaced,
-	// not followed.
+	// not followed. On Linux, the file keeps its ACL, its SELinux label and its other
+	// extended attributes, except signatures of the old content.
 	WriteFile(ctx context.Context, path string, f File) error
 
 	// Mkdir makes the directory and its missing parents, and sets a on the directory

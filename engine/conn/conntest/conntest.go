@@ -37,6 +37,9 @@ type Fixture struct {
 	// NoOtherFS says why.
 	OtherFS, NoOtherFS string
 
+	// NoXattrs says why extended attributes cannot be tested; it is empty if they can.
+	NoXattrs string
+
 	// Reached is the IP address at which the host can reach the machine that runs the
 	// tests; empty if they are the same machine.
 	Reached string
@@ -59,6 +62,7 @@ func Run(t *testing.T, fresh func(t *testing.T) Fixture) {
 		{"WriteFile", testWriteFile},
 		{"WriteFileRefused", testWriteFileRefused},
 		{"WriteFileAttr", testWriteFileAttr},
+		{"WriteFileKeeps", testWriteFileKeeps},
 		{"ReadFile", testReadFile},
 		{"Stream", testStream},
 		{"Stat", testStat},

@@ -154,17 +154,15 @@ put() {
 	myself
 	set -- "$4" $s
 	t=.etcdplay-$id-$2-$3-$4.tmp
+	old=
+	[ ! -f "./$name" ] || [ -L "./$name" ] || old=./$name mask=
 	set -C
 	umask "${mask:-077}"
 	exec 8>"./$t"
 	umask 077
 	set +C
 	trap 'rm -f -- "./$t"' 0
-	if [ -f "./$name" ] && [ ! -L "./$name" ]; then
-		safe "$1" /proc/self/fd/8 "./$name"
-	else
-		safe "$1" /proc/self/fd/8
-	fi
+	safe "$1" /proc/self/fd/8 ${old:+"$old"}
 	set -- $seen
 	if [ $# -gt 1 ]; then
 		[ "$mode" != 0 ] || mode=${2##*:}
@@ -177,10 +175,11 @@ put() {
 	if [ -n "$user$group" ]; then
 		chown -- "$user${group:+:$group}" /proc/self/fd/8 || exit 120
 	fi
-	label
+	[ -r "$old" ] || old= # the attributes of a file cannot be read without the file
+	[ -n "$old" ] || label_as "${PWD%/}/$name" /proc/self/fd/8 || exit 120
 	fill
 	o='' c=
-	[ "$((0${1##*:}))" = "$((0$mode))" ] || c=1 # it may not be readable after
+	[ -z "$old" ] && [ "$((0${1##*:}))" = "$((0$mode))" ] || c=1 # it may not be readable after
 	if same_text; then
 		s=$sum
 	elif [ "${packed:-gzip}" = gzip ]; then
@@ -203,6 +202,7 @@ put() {
 	if [ -n "$o" ]; then
 		wait "$o" || exit 120
 	else
+		[ -z "$old" ] || inherit "${2##*:}" || exit 120
 		[ -z "$c" ] || chmod -- "00$mode" /proc/self/fd/8 || exit 120
 		sync /proc/self/fd/8 || exit 120
 	fi
@@ -276,13 +276,26 @@ sum() {
 	s=$(sha256sum </proc/self/fd/8)
 }
 
-# label: sets the SELinux label that the host's policy has for the final path. Without
-# SELinux it does nothing, nor where the policy has no label, as below /mnt.
-label() {
-	[ -e /sys/fs/selinux/enforce ] || return 0
-	s=$(matchpathcon -n "${PWD%/}/$name" 2>/dev/null) || return 0
-	[ "$s" != '<<none>>' ] || return 0
-	chcon -- "$s" /proc/self/fd/8 || exit 120
+# inherit OLD_MODE: gives the new file the extended attributes of $old. An ACL brings its mode along, so
+# another mode is set on an empty file first: the new content is never open to those who could read the old.
+inherit() {
+	if [ "$((0$1))" = "$((0$mode))" ]; then
+		copy_attributes "$old" /proc/self/fd/8 || return
+	else
+		empty=./.etcdplay-0${t#.etcdplay-}
+		set -C
+		exec 6>"$empty"
+		set +C
+		copy_attributes "$old" /proc/self/fd/6 &&
+			chmod -- "00$mode" /proc/self/fd/6 &&
+			chmod u+r /proc/self/fd/6 &&
+			copy_attributes "$empty" /proc/self/fd/8
+		s=$?
+		exec 6>&-
+		rm -f -- "$empty"
+		[ "$s" = 0 ] || return 1
+	fi
+	[ "$me" != 0 ] || drop_signatures /proc/self/fd/8
 }
 
 name() {
@@ -291,7 +304,8 @@ name() {
 		printf 'unsafe: %s was swapped\n' "$name" >&2
 		exit 122
 	fi
-	exec sync .
+	sync .
+	exit
 }
 
 # makedir PATH MODE USER GROUP
@@ -323,7 +337,8 @@ makedir() {
 	[ "$m" = 0 ] || m=$2
 	attributes . "$m" "$3" "$4" || exit "$((120 + 2 * ${made:-0}))"
 	shift 4
-	exec sync "$@"
+	sync "$@"
+	exit
 }
 
 # attributes FILE MODE USER GROUP: sets them. With a MODE, FILE must not be a symbolic link.
@@ -413,7 +428,8 @@ move() {
 	else
 		[ "$f" -ef /proc/self/fd/6 ] || exit 122
 	fi
-	exec sync . /proc/self/fd/7
+	sync . /proc/self/fd/7
+	exit
 }
 
 # rename_to TO FROM: renames without overwriting and without copying. The kernel can
@@ -475,5 +491,6 @@ remove() {
 		! mounted "${PWD%/}/$2" || die xdev "something is mounted below"
 		rm -rf --one-file-system -- "./$2" || exit 122
 	fi
-	exec sync .
+	sync .
+	exit
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -61,7 +62,7 @@ const chunkSize = 256 << 10
 // have a quoted text with a line that begins with a tab or with #.
 var shellScript = sync.OnceValue(func() string {
 	var b strings.Builder
-	for line := range strings.Lines(hostScript + filesScript + loopScript) {
+	for line := range strings.Lines(hostshell.Sync + hostshell.Attributes + hostScript + filesScript + loopScript) {
 		if line = strings.TrimLeft(line, "\t"); !strings.HasPrefix(line, "#") && line != "\n" {
 			b.WriteString(line)
 		}
@@ -102,7 +103,8 @@ func (h *Host) openShellWith(ctx context.Context, script string) (*shell, error)
 		}
 	}
 	ready, prompt := newMark(), newMark()
-	program := "sudo -S -k -p " + prompt + " -- " + shellReading("echo; echo "+ready+" ready; ", len(script))
+	// Not -S, which the env of uutils takes for its own option.
+	program := "sudo --stdin -k -p " + prompt + " -- " + shellReading("echo; echo "+ready+" ready; ", len(script))
 	s, err := h.startShell(ctx, loginCommand(program), "", ready, prompt)
 	if err != nil {
 		return nil, err

@@ -71,7 +71,7 @@ func inheritAttr(oldPerm, oldUID, oldGID, perm uint32, own owner) (uint32, owner
 
 // writeContent writes the content of f to out, checks it, sets mode and owner, and syncs
 // the file.
-func writeContent(ctx context.Context, out *os.File, f conn.File, perm uint32, own owner) error {
+func writeContent(ctx context.Context, out *os.File, f conn.File, perm uint32, own owner, inherit func(fd int) error) error {
 	sum := sha256.New()
 	var written int64
 	buf := make([]byte, 256<<10)
@@ -107,6 +107,11 @@ func writeContent(ctx context.Context, out *os.File, f conn.File, perm uint32, o
 	if own.uid >= 0 || own.gid >= 0 {
 		if err := unix.Fchown(int(out.Fd()), own.uid, own.gid); err != nil {
 			return fmt.Errorf("chown: %w", err)
+		}
+	}
+	if inherit != nil { // after the content and the owner, since each of them clears capabilities
+		if err := inherit(int(out.Fd())); err != nil {
+			return err
 		}
 	}
 	if err := unix.Fchmod(int(out.Fd()), perm); err != nil {

@@ -264,7 +264,7 @@ func (r *Plain) WriteFile(ctx context.Context, p string, f conn.File) error {
 	if err != nil {
 		return err
 	}
-	err = cmp.Or(writeContent(ctx, out, f, cmp.Or(perm, 0o600), own), out.Close())
+	err = cmp.Or(writeContent(ctx, out, f, cmp.Or(perm, 0o600), own, nil), out.Close())
 	if err == nil {
 		err = os.Rename(temp, p)
 	}

@@ -44,6 +44,7 @@ func TestPlain(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := conntest.Fixture{Host: plainHost{&files.Plain{}, others{h, h.(conn.Leaser)}}, Dir: t.TempDir(), User: me.Username, Group: group.Name}
+		f.NoXattrs = "Plain is for macOS, where no member runs"
 		if os.Geteuid() == 0 {
 			f.OtherUser = "nobody"
 		}

@@ -33,6 +33,7 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 	base := path.Base(p)
 	perm := uint32(f.Mode.Perm())
 	var old unix.Stat_t
+	var inherit func(fd int) error
 	switch err := unix.Fstatat(dirfd, base, &old, unix.AT_SYMLINK_NOFOLLOW); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -41,6 +42,7 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 		return &fs.PathError{Op: "write", Path: p, Err: unix.EISDIR}
 	case old.Mode&unix.S_IFMT == unix.S_IFREG: // nothing is inherited from a link
 		perm, own = inheritAttr(old.Mode&0o777, old.Uid, old.Gid, perm, own)
+		inherit = func(fd int) error { return inheritXattrs(fmt.Sprintf("/proc/self/fd/%d/%s", dirfd, base), fd, perm) }
 	}
 
 	temp := nameTemporary(dirfd, ".", base)
@@ -49,7 +51,7 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 		return &fs.PathError{Op: "write", Path: p, Err: err}
 	}
 	out := os.NewFile(uintptr(fd), p)
-	err = cmp.Or(writeContent(ctx, out, f, cmp.Or(perm, 0o600), own), out.Close())
+	err = cmp.Or(writeContent(ctx, out, f, cmp.Or(perm, 0o600), own, inherit), out.Close())
 	if err == nil {
 		err = unix.Renameat(dirfd, temp, dirfd, base)
 	}
