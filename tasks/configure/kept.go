@@ -15,9 +15,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
-// A file is kept beside itself, with its mode and owner, since it may have secrets. Systemd reads
+// The original of a file is kept beside it, as a hard link, with all its attributes. Systemd reads
 // no unit or drop-in with such a name, and the dot hides it from patterns such as
 // EnvironmentFile=/etc/etcd/*. Where there was no file, an empty directory has the name.
 
@@ -33,6 +34,9 @@ func keep(ctx context.Context, h engine.Hands, e edit) error {
 	}
 	if e.Before == "" {
 		return h.Host.Mkdir(ctx, name, conn.Attr{Mode: 0o700})
+	}
+	if isKept, err := preserve.Keep(ctx, h.Host, e.Path, e.before, name); isKept || err != nil {
+		return err
 	}
 	return h.Host.WriteFile(ctx, name, conn.TextFile(e.before, e.Attr))
 }

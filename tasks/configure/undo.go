@@ -45,7 +45,7 @@ func (s undoState) results() undoResults {
 func Undo() *engine.Type {
 	return engine.Define(engine.Spec[undoArgs, undoState, undoResults]{
 		Name: "etcd_configure_undo", Purpose: engine.RevertsSettings,
-		Doc: "Puts back the files that etcd_configure with keep = true has changed in this run, as they were: content, mode and owner. " +
+		Doc: "Puts back the files that etcd_configure with keep = true has changed in this run, with all their attributes. " +
 			"A file that it created is removed. The unit itself is not restarted.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.35},
 		Observe: observeUndo, Plan: planUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
@@ -134,7 +134,7 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 func applyUndo(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (undoResults, error) {
 	reload, runner := s.Reload, etcdunit.RunnerOf(a.unit(h.Cluster))
 	for _, k := range s.Kept {
-		if err := k.putBack(ctx, h, runner); err != nil {
+		if err := k.putBack(ctx, h, a.unit(h.Cluster)); err != nil {
 			return undoResults{}, fmt.Errorf("%s: %w", k.Path, err)
 		}
 		reload = reload || rankOf(k.Path) > 0
@@ -147,9 +147,9 @@ func applyUndo(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (un
 	return s.results(), nil
 }
 
-// putBack gives a file its former content, mode and owner. What was kept is removed last, so
+// putBack puts the original of a file back. What was kept is removed last, so
 // that an interrupted task can begin again.
-func (k kept) putBack(ctx context.Context, h engine.Hands, runner etcdunit.Runner) error {
+func (k kept) putBack(ctx context.Context, h engine.Hands, unit string) error {
 	name := keptName(k.Path, h.RunID)
 	if k.Created {
 		if err := pathstate.Remove(ctx, h.Host, k.Path); err != nil {
@@ -166,7 +166,7 @@ func (k kept) putBack(ctx context.Context, h engine.Hands, runner etcdunit.Runne
 		return err
 	}
 	attr := conn.Attr{Mode: info.Mode.Perm(), Owner: info.Owner, Group: info.Group}
-	if err := runner.Write(ctx, h.Host, k.Path, string(text), attr); err != nil {
+	if err := etcdunit.PutBack(ctx, h.Host, unit, name, k.Path, string(text), attr); err != nil {
 		return err
 	}
 	return h.Host.Remove(ctx, name, false)

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -21,7 +22,8 @@ func Directory() *engine.Type {
 		Name: "directory", Purpose: engine.SetsOwner,
 		Doc: "Makes sure that a directory exists, with the given mode and owner. Missing parents are created with mode 0755. " +
 			"Existing parents, and files in the directory, are not changed. If the member's data directory or a parent directory is a " +
-			"symbolic link, the task applies to the link's target.",
+			"symbolic link, the task applies to the link's target. If the run has moved a directory away from the path, the new one gets its " +
+			"ACL, SELinux label and other extended attributes. Otherwise a new data directory gets the label of the host's policy.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Observe: observeDirectory, Plan: planDirectory, Guard: guardDirectory, Apply: applyDirectory,
 		Settle: settleDirectory, Verify: verifyDirectory, Advance: advanceDirectory,
@@ -30,10 +32,11 @@ func Directory() *engine.Type {
 }
 
 type directoryArgs struct {
-	Path  string  `play:"path,required,abspath,nosecret" doc:"The directory."`
-	Mode  *string `play:"mode,mode" doc:"Its permission bits." default:"0700 for a new directory, else unchanged"`
-	Owner *string `play:"owner,nosecret" doc:"Its owner: a name, or a decimal uid." default:"unchanged"`
-	Group *string `play:"group,nosecret" doc:"Its group: a name, or a decimal gid." default:"unchanged"`
+	Path    string  `play:"path,required,abspath,nosecret" doc:"The directory."`
+	Mode    *string `play:"mode,mode" doc:"Its permission bits." default:"0700 for a new directory, else unchanged"`
+	Owner   *string `play:"owner,nosecret" doc:"Its owner: a name, or a decimal uid." default:"unchanged"`
+	Group   *string `play:"group,nosecret" doc:"Its group: a name, or a decimal gid." default:"unchanged"`
+	KeepACL bool    `play:"keep_acl" doc:"Apply mode and group only if the directory has no ACL, since both change what an ACL grants." default:"false"`
 }
 
 type directoryResults struct {
@@ -46,6 +49,7 @@ type directoryState struct {
 	Mismatch  []string `json:"mismatch"`            // differences to the arguments: "mode 0755 -> 0700"
 	Target    string   `json:"target,omitempty"`    // what the other fields describe, if the path is a symbolic link
 	Unmounted bool     `json:"unmounted,omitempty"` // not even the folder of Target exists
+	HasACL    bool     `json:"has_acl,omitempty"`   // read only if keep_acl makes a difference
 }
 
 // path returns the directory that is changed.
@@ -70,6 +74,12 @@ func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (s di
 	}
 	if err == nil && s.Exists {
 		s.Mismatch = compareAttrs(ctx, l.Host, s.pathState, a.Mode, a.Owner, a.Group)
+	}
+	if len(s.Mismatch) > 0 && a.KeepACL && !s.Imagined() {
+		s.HasACL, err = preserve.HasACL(ctx, l.Host, s.path(a))
+	}
+	if s.HasACL {
+		s.Mismatch = compareAttrs(ctx, l.Host, s.pathState, nil, a.Owner, nil)
 	}
 	return s, err
 }
@@ -126,7 +136,42 @@ func applyDirectory(ctx context.Context, h engine.Hands, a directoryArgs, s dire
 	if !r.Changed {
 		return r, nil
 	}
-	return r, h.Host.Mkdir(ctx, r.Path, conn.Attr{Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")})
+	attr := conn.Attr{Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}
+	if s.HasACL {
+		attr = conn.Attr{Owner: attr.Owner}
+	}
+	if !s.Exists {
+		old := preserve.FindMovedAside(h.Look, r.Path)
+		if old != "" || a.Path == h.Cluster.DataDir {
+			return r, a.createLike(ctx, h, r.Path, old, attr)
+		}
+	}
+	return r, h.Host.Mkdir(ctx, r.Path, attr)
+}
+
+// createLike creates a directory with the attributes of an old one, which may be "". It gets its name last, so that an
+// interrupted task leaves no directory that lacks them.
+func (a directoryArgs) createLike(ctx context.Context, h engine.Hands, dir, oldDir string, attr conn.Attr) error {
+	staging := dir + ".etcdplay.new"
+	if oldDir == "" { // so its parents may be missing
+		if err := h.Host.Mkdir(ctx, staging, conn.Attr{}); err != nil {
+			return err
+		}
+	}
+	old, err := preserve.Directory{Path: staging, Old: oldDir, Final: dir}.Inherit(ctx, h.Host)
+	if err != nil {
+		return err
+	}
+	if old.HasACL && (a.KeepACL || a.Mode == nil) {
+		attr.Mode = old.Mode
+	}
+	if old.HasACL && (a.KeepACL || a.Group == nil) {
+		attr.Group = old.Group
+	}
+	if err := h.Host.Mkdir(ctx, staging, attr); err != nil {
+		return err
+	}
+	return h.Host.Rename(ctx, staging, dir)
 }
 
 func settleDirectory(ctx context.Context, l engine.Look, a directoryArgs, before directoryState) (engine.Settlement, directoryResults, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
@@ -39,8 +40,8 @@ prepare() {
     rm -f "$4" && ln -P "$r$5" "$4"
   elif [ "$7" ] && [ -f "$1" ]; then
     # Owner, mode, capabilities and the SELinux context, without the content.
-    cp --attributes-only --preserve=all --no-preserve=timestamps "$1" "$4" || return
-    [ "$(stat -c %C "$1" 2>/dev/null)" = "$(stat -c %C "$4" 2>/dev/null)" ] || ! command -v restorecon >/dev/null || restorecon "$4"
+    chown --reference="$1" "$4" 2>/dev/null # only root can
+    copy_attributes "$(readlink -f "$1")" "$4" && drop_signatures "$4"
   fi
 }
 replace() {
@@ -91,7 +92,7 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 
 // runScript runs a script that changes the host. doing is for the error.
 func runScript(ctx context.Context, h conn.Host, doing, script string, args ...string) error {
-	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-c", script, "sh"}, args...)})
+	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-c", hostshell.Sync + hostshell.Attributes + script, "sh"}, args...)})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("%s on %s: %s", doing, h.Name(), lastLines(result))
 	}

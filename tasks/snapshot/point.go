@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"strconv"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
@@ -24,10 +26,11 @@ func pointType() *engine.Type {
 		Name: "etcd_restore_point",
 		Doc: "Saves what the playbook undo-restore needs on a host: the files with the member's settings, where its data is, and " +
 			"whether it runs. Run it on every reachable host before a restore stops the cluster. The restore must then keep " +
-			"the old data as DATA_DIR.before-RUN, and a separate WAL as WAL_DIR.before-RUN. The restore point is one file beside the " +
-			"data directory, with mode 0600. The command purge removes it.",
+			"the old data as DATA_DIR.before-RUN, and a separate WAL as WAL_DIR.before-RUN. The restore point is a private file and a private " +
+			"directory beside the data directory, which the command purge removes. The task fails if an edit could not keep the ACL " +
+			"or the SELinux label of a file.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true,
-		Usual: engine.Usual{Seconds: 0.4}, Aside: []string{"path"},
+		Usual: engine.Usual{Seconds: 0.4}, Aside: []string{"path", "originals"},
 		Observe: observePoint, Plan: planPoint, Footprint: footprintOfPoint, Apply: applyPoint,
 		Settle: settlePoint, Verify: verifyPoint, Advance: advancePoint,
 	})
@@ -40,7 +43,12 @@ type pointArgs struct {
 }
 
 type pointResults struct {
-	Path string `play:"path" doc:"The file with the restore point."`
+	Path      string `play:"path" doc:"The file with the restore point."`
+	Originals string `play:"originals" doc:"The directory with copies of the settings files, with all their attributes."`
+}
+
+func resultsOfPoint(dataDir, run string) pointResults {
+	return pointResults{Path: pointPath(dataDir, run), Originals: dataDir + ".originals-" + run}
 }
 
 type pointState struct {
@@ -163,7 +171,7 @@ func (a pointArgs) describeHost(ctx context.Context, l engine.Look) (restorePoin
 }
 
 func planPoint(p engine.Planning, _ pointArgs, s pointState) (engine.Planned, pointResults) {
-	r := pointResults{Path: pointPath(p.Cluster.DataDir, p.RunID)}
+	r := resultsOfPoint(p.Cluster.DataDir, p.RunID)
 	if s.IsSaved {
 		return engine.Planned{Summary: "the restore point is already saved"}, r
 	}
@@ -175,13 +183,19 @@ func footprintOfPoint(_ context.Context, l engine.Look, _ pointArgs, _ pointStat
 }
 
 func applyPoint(ctx context.Context, h engine.Hands, a pointArgs, s pointState) (pointResults, error) {
-	r := pointResults{Path: pointPath(h.Cluster.DataDir, h.RunID)}
+	r := resultsOfPoint(h.Cluster.DataDir, h.RunID)
 	if s.IsSaved {
 		return r, nil
 	}
 	cluster := survey.Cluster(ctx, h.Look, endpointsWithout(h.Cluster, a.Lost))
 	if m := cluster.OnHost(h.Host.Name()); m != nil && m.Health == world.Healthy {
 		s.now.Running, s.now.Serving, s.now.Revision = true, true, m.Revision
+	}
+	if err := preserve.SaveAll(ctx, h.Host, r.Originals, pathsOf(s.now.Files)); err != nil {
+		return r, err
+	}
+	for i := range s.now.Files {
+		s.now.Files[i].Original = path.Join(r.Originals, strconv.Itoa(i))
 	}
 	return r, writePrivately(ctx, h.Host, r.Path, s.now)
 }
@@ -197,7 +211,7 @@ func writePrivately(ctx context.Context, h conn.Host, file string, value any) er
 
 func settlePoint(ctx context.Context, l engine.Look, a pointArgs, _ pointState) (engine.Settlement, pointResults, error) {
 	now, err := observePoint(ctx, l, a)
-	return plans.Settlement(now.IsSaved, false), pointResults{Path: pointPath(l.Cluster.DataDir, l.RunID)}, err
+	return plans.Settlement(now.IsSaved, false), resultsOfPoint(l.Cluster.DataDir, l.RunID), err
 }
 
 func verifyPoint(ctx context.Context, l engine.Look, _ pointArgs, _ pointResults) error {

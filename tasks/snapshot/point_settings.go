@@ -24,6 +24,8 @@ type settingsFile struct {
 	Exists  bool      `json:"exists"`
 	Content []byte    `json:"content,omitempty"`
 	Attr    conn.Attr `json:"attr"`
+	// Original is where a copy with all attributes is kept; "" in the restore points of earlier releases.
+	Original string `json:"original,omitempty"`
 }
 
 func pathsOf(files []settingsFile) []string {
@@ -115,10 +117,10 @@ func listDiffering(saved, now []settingsFile) []string {
 	})
 }
 
-// putBack gives the file its saved content, mode and owner, or removes it if it did not exist.
+// putBack puts the original back, or removes the file if it did not exist.
 func (f settingsFile) putBack(ctx context.Context, h engine.Hands) error {
 	if !f.Exists {
 		return pathstate.Remove(ctx, h.Host, f.Path)
 	}
-	return etcdunit.RunnerOf(h.Cluster.Unit).Write(ctx, h.Host, f.Path, string(f.Content), f.Attr)
+	return etcdunit.PutBack(ctx, h.Host, h.Cluster.Unit, f.Original, f.Path, string(f.Content), f.Attr)
 }

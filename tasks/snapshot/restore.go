@@ -28,7 +28,7 @@ func Restore() *engine.Type {
 		Name: "etcd_snapshot_restore", Purpose: engine.RestoresData,
 		Doc: "Creates a data directory for a new cluster from a snapshot, after verifying its checksum. The directory is created " +
 			"under a temporary name with the run's ID, and renamed once it is complete and on disk. Nothing is overwritten. " +
-			"It has the user and group of the inventory's cluster and mode 0700. The file RESTORED.json in it describes the restore. " +
+			"It has the user and group of the inventory's cluster, and the mode, ACL and SELinux label of the member's present data directory; without one, mode 0700. The file RESTORED.json in it describes the restore. " +
 			"The WAL is in it too, unless the member has its WAL elsewhere (wal_dir).",
 		Effect: engine.Change, Where: engine.OnHost, Timeout: defaultTimeout, Usual: engine.Usual{Seconds: 0.75, PerGiB: 3},
 		Check: checkRestore, Observe: observeRestore, Plan: planRestore, Guard: guardRestore, Apply: applyRestore,
@@ -301,11 +301,11 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		}
 	}
 	if apart && (!s.Staged || s.Log.Staging.Exists) {
-		if err := a.finish(ctx, h, stagingLog, log); err != nil {
+		if err := a.finish(ctx, h, stagingLog, log, *a.WALDir); err != nil {
 			return r, err
 		}
 	}
-	return r, a.finish(ctx, h, staging, a.DataDir)
+	return r, a.finish(ctx, h, staging, a.DataDir, a.liveDir(h.Cluster))
 }
 
 // listLeft returns the temporary paths that an earlier attempt has left.

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -102,8 +104,8 @@ func removeLeft(ctx context.Context, h engine.Hands, paths ...string) error {
 	return nil
 }
 
-// finish sets the owner of a complete directory, and gives it its final name.
-func (a restoreArgs) finish(ctx context.Context, h engine.Hands, staging, dir string) error {
+// finish gives a complete directory its attributes and its final name. live is the directory that it is going to replace.
+func (a restoreArgs) finish(ctx context.Context, h engine.Hands, staging, dir, live string) error {
 	attr := conn.Attr{Mode: 0o700, Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}
 	if a.Owner == nil {
 		attr.Owner = h.Cluster.User
@@ -111,8 +113,30 @@ func (a restoreArgs) finish(ctx context.Context, h engine.Hands, staging, dir st
 	if a.Group == nil {
 		attr.Group = h.Cluster.Group
 	}
+	inheriting := preserve.Directory{Path: staging, Old: cmp.Or(preserve.FindMovedAside(h.Look, live), live), Final: live, WithContent: true}
+	if path.Dir(live) == h.Cluster.DataDir {
+		inheriting.Final = "" // it has the label of the data directory, which stays
+	}
+	old, err := inheriting.Inherit(ctx, h.Host)
+	if err != nil {
+		return err
+	}
 	if err := h.Host.SetAttr(ctx, staging, attr, true); err != nil {
 		return err
 	}
+	wasOpenOnPurpose := old.HasACL || (old.Owner == attr.Owner && old.Mode != attr.Mode)
+	if wasOpenOnPurpose && old.Mode != 0 && a.Group == nil {
+		if err := h.Host.SetAttr(ctx, staging, conn.Attr{Mode: old.Mode, Group: old.Group}, false); err != nil {
+			return err
+		}
+	}
 	return h.Host.Rename(ctx, staging, dir)
+}
+
+// liveDir returns the directory that the restored data is going to replace.
+func (a restoreArgs) liveDir(c engine.Cluster) string {
+	if a.memberOnly(c) {
+		return path.Join(c.DataDir, "member")
+	}
+	return c.DataDir
 }

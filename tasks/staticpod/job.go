@@ -11,6 +11,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
 var (
@@ -70,6 +72,9 @@ func (p Pod) runStart(ctx context.Context, h conn.Host, stops string) error {
 		return engine.Definite(errors.New(strings.Join(obstacles, "; ")))
 	}
 	if p.Parked && p.File != p.in(parkedName) { // the file stays where a person has put it
+		if _, err := preserve.Keep(ctx, h, p.File, p.current, p.in(parkedName)); err != nil { // for its attributes
+			return err
+		}
 		if err := h.WriteFile(ctx, p.in(parkedName), conn.TextFile(p.current, conn.Attr{Mode: p.Info.Mode.Perm()})); err != nil {
 			return err
 		}
@@ -82,7 +87,7 @@ func (p Pod) runJob(ctx context.Context, h conn.Host, stops, starts string) erro
 	if p.ServesOnlyHere() {
 		server = p.server.findArgument("secure-port", "etcd-servers")
 	}
-	script := p.writeScript(jobScript, "dir", p.Dir, "mask", maskName, "server_argument", server, "stops", stops, "starts", starts)
+	script := p.writeScript(hostshell.Sync+jobScript, "dir", p.Dir, "mask", maskName, "server_argument", server, "stops", stops, "starts", starts)
 	result, err := h.Run(ctx, conn.Command{Argv: []string{"sh", "-c", processesScript + launchScript}, Stdin: []byte(script)})
 	if err != nil || result.ExitCode == 0 {
 		return err

@@ -22,6 +22,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
 // Where kubeadm keeps its files.
@@ -250,6 +251,10 @@ func (p Pod) Stage(ctx context.Context, h conn.Host, text string, attr conn.Attr
 		return removeFiles(ctx, h, p.in(stagedName), p.in(originName))
 	}
 	if err := h.WriteFile(ctx, p.in(originName), conn.TextFile(conn.HashText(p.current)+"\n", conn.Attr{})); err != nil {
+		return err
+	}
+	// A link to the manifest changes nothing, and passes its attributes on to the file that replaces the link.
+	if _, err := preserve.Keep(ctx, h, p.File, p.current, p.in(stagedName)); err != nil {
 		return err
 	}
 	return h.WriteFile(ctx, p.in(stagedName), conn.TextFile(text, attr))

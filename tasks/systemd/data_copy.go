@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -106,7 +107,7 @@ var errDataInUse = errors.New("etcd has written to the data during the copy")
 
 // write makes the copy, unless it is complete already. The error may be errDataInUse.
 func (c *dataCopy) write(ctx context.Context, host conn.Host) error {
-	r, err := host.Run(ctx, conn.Command{Argv: []string{"sh", "-c", copyScript, "sh", c.of.Data, c.of.WAL, c.path, c.stamp}})
+	r, err := host.Run(ctx, conn.Command{Argv: []string{"sh", "-c", hostshell.Sync + copyScript, "sh", c.of.Data, c.of.WAL, c.path, c.stamp}})
 	switch {
 	case err != nil:
 		return err

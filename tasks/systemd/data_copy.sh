@@ -38,6 +38,6 @@ done
 [ -z "$failed" ] || exit 1
 
 printf %s "$4" >partial/stamp
-find partial -exec sync {} +
+find partial | while IFS= read -r file; do sync "$file" || exit; done
 mv partial member
 sync . ..

@@ -145,6 +145,12 @@ func newFreshLab(t *testing.T, version string, hosts int) *lab {
 // bootLab lays layers, made by testdata/lab/layer.sh, over the file system of the hosts.
 func bootLab(t *testing.T, version string, hosts int, program bool, layers ...string) *lab {
 	t.Helper()
+	return bootLabFrom(t, "rootfs", version, hosts, program, layers...)
+}
+
+// bootLabFrom is bootLab with another root file system that testdata/tools.sh has made.
+func bootLabFrom(t *testing.T, rootfs, version string, hosts int, program bool, layers ...string) *lab {
+	t.Helper()
 	root := os.Getenv("ETCDPLAY_LAB")
 	switch {
 	case root == "":
@@ -172,7 +178,7 @@ func bootLab(t *testing.T, version string, hosts int, program bool, layers ...st
 		dir: dir,
 	}
 	l.downAtEnd()
-	system := strings.Join(append(layers, filepath.Join(root, "rootfs")), ":")
+	system := strings.Join(append(layers, filepath.Join(root, rootfs)), ":")
 	if program {
 		installed.once.Do(func() { installed.err = installProgram(l.exe) })
 		if installed.err != nil {

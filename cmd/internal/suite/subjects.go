@@ -90,6 +90,7 @@ var groups = []group{
 	{subject: "progress", pkg: "labtest", tests: "TestProgress", tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", list: variants(3), tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause)", tools: labTools},
+	{subject: "lab", pkg: "labtest", tests: "TestLabMixedHosts", tools: []string{"etcd", "lab/trixie"}},
 	{subject: "lab", pkg: "labtest", tests: "TestLabSecured", list: variants(2), search: 1, tools: labTools},
 	{subject: "lab", pkg: "labtest", list: variants(2), tools: labTools},
 	{subject: "reversible", pkg: "drilltest", tests: "TestReversible", search: 1, limit: time.Hour, tools: labTools},

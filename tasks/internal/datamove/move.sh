@@ -70,7 +70,7 @@ stage() {
 	else
 		trap 'discard_staging "$to"' EXIT
 		cp -a --sparse=never "$from/member" copy
-		find copy -exec sync {} +
+		find copy -type f -o -type d | while IFS= read -r file; do sync "$file" || exit; done
 		# Without the page cache, the comparison reads what the disk has.
 		find copy -type f -exec dd if={} iflag=nocache count=0 status=none \;
 		is_copy copy || fail "the copy in $to differs from $from/member"

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/movemarker"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
 // Prepare checks that a member's data can be moved to a directory, and creates that directory.
@@ -129,6 +130,12 @@ func applyPrepare(ctx context.Context, h engine.Hands, a prepareArgs, s prepareS
 	}
 	if !s.Results.Moves || s.Ready {
 		return s.Results, nil
+	}
+	if err := h.Host.Mkdir(ctx, a.To, conn.Attr{}); err != nil {
+		return s.Results, err
+	}
+	if _, err := (preserve.Directory{Path: a.To, Old: s.Results.From}).Inherit(ctx, h.Host); err != nil {
+		return s.Results, err
 	}
 	if err := h.Host.Mkdir(ctx, a.To, s.Attr); err != nil {
 		return s.Results, err

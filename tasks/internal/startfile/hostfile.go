@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -54,7 +55,7 @@ func Resolve(ctx context.Context, r conn.Reader, file string) (string, error) {
 // RunScript runs a script that changes the host. Paths in it begin with a dot, since the root of a
 // sandbox's host is its working directory.
 func RunScript(ctx context.Context, h conn.Host, stdin []byte, script string, args ...string) error {
-	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-ec", script, "sh"}, args...), Stdin: stdin})
+	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-ec", hostshell.Sync + script, "sh"}, args...), Stdin: stdin})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(prose.LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
 	}
@@ -69,10 +70,11 @@ func WriteStaged(ctx context.Context, h conn.Host, file string, text []byte) err
 	return RunScript(ctx, h, text, CreateScript, file+NewEnding, "cat")
 }
 
-// extrasScript gives $2 the access control list and the SELinux label of $1, and writes it to disk.
-const extrasScript = `acl=$(getfacl -cs ".$1" 2>/dev/null) || :
-[ -z "$acl" ] || printf '%s\n' "$acl" | setfacl -P --set-file=- ".$2"
-chcon -h --reference=".$1" ".$2" 2>/dev/null || :
+// extrasScript gives $2 the extended attributes of $1, if that exists, and writes it to disk.
+const extrasScript = `if [ -f ".$1" ]; then
+	copy_attributes "$(readlink -f ".$1")" ".$2"
+	drop_signatures ".$2"
+fi
 sync ".$2" ".${2%/*}"`
 
 // GiveRights gives the staged file the rights of the one in use; first if there is none.
@@ -86,7 +88,7 @@ func GiveRights(ctx context.Context, h conn.Host, file string, first conn.Attr) 
 	if err := h.SetAttr(ctx, file+NewEnding, first, false); err != nil {
 		return err
 	}
-	return RunScript(ctx, h, nil, extrasScript, file, file+NewEnding)
+	return RunScript(ctx, h, nil, hostshell.Attributes+extrasScript, file, file+NewEnding)
 }
 
 // MakeFolders creates the missing folders above the files, so that everybody can enter them.
