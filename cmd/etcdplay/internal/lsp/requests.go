@@ -95,6 +95,9 @@ func (s *server) hover(d *document, at int) *hover {
 	if text.Len() == 0 {
 		return nil
 	}
+	if s.wantsPlainText {
+		return &hover{markupContent{"plaintext", strings.TrimSpace(text.String())}, d.text.span(c.start, c.end)}
+	}
 	// The text is laid out for a terminal, which a block of code keeps.
 	return &hover{markupContent{"markdown", "```text\n" + strings.TrimSpace(text.String()) + "\n```"}, d.text.span(c.start, c.end)}
 }

@@ -39,6 +39,8 @@ type server struct {
 	parsed     syntax.Cache
 	statements verdicts
 	isShutDown bool
+
+	wantsPlainText bool // the editor does not show Markdown in a hover, or prefers not to
 }
 
 // document is a file that the editor has open.
@@ -93,11 +95,28 @@ func (s *server) handle(ctx context.Context, conn *jsonrpc2.Conn, req *jsonrpc2.
 		s.isShutDown = true
 		return nil, nil
 	case req.Method == "initialize":
+		s.wantsPlainText = prefersPlainText(req)
 		return map[string]any{"capabilities": capabilities(), "serverInfo": map[string]string{"name": "etcdplay", "version": s.Version}}, nil
 	case req.Notif:
 		return nil, s.notice(ctx, conn, req)
 	}
 	return s.answer(req)
+}
+
+// prefersPlainText reads the request initialize, which lists the editor's formats in the order of its preference.
+func prefersPlainText(req *jsonrpc2.Request) bool {
+	var p struct {
+		Capabilities struct {
+			TextDocument struct {
+				Hover struct{ ContentFormat []string }
+			}
+		}
+	}
+	if req.Params == nil || json.Unmarshal(*req.Params, &p) != nil {
+		return false
+	}
+	formats := p.Capabilities.TextDocument.Hover.ContentFormat
+	return len(formats) > 0 && formats[0] != "markdown"
 }
 
 // notice takes a notification, and publishes the diagnostics that it may have changed.

@@ -121,6 +121,19 @@ func TestHover(t *testing.T) {
 	}
 }
 
+func TestHoverFormat(t *testing.T) {
+	type object = map[string]any
+	for formats, want := range map[string]string{"": "markdown", "markdown plaintext": "markdown", "plaintext markdown": "plaintext", "plaintext": "plaintext"} {
+		e := startEditor(t)
+		e.call("initialize", object{"capabilities": object{"textDocument": object{"hover": object{"contentFormat": strings.Fields(formats)}}}}, nil)
+		var got hover
+		e.call("textDocument/hover", e.write("p.hcl", inTask("when = var.mem‸ber")), &got)
+		if got.Contents.Kind != want || strings.Contains(got.Contents.Value, "```") != (want == "markdown") {
+			t.Errorf("%q: got %+v, want %s", formats, got.Contents, want)
+		}
+	}
+}
+
 func TestDefinition(t *testing.T) {
 	e := startEditor(t, "fragments/ours.hcl", "\ufefflocals { /* 😀 */ ours = 1 }\r\n", "lib/base.hcl", head)
 	for text, want := range map[string]string{

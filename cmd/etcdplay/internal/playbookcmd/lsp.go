@@ -34,6 +34,7 @@ shipped files below $XDG_CACHE_HOME/etcdplay, by default ~/.cache/etcdplay.`,
 		},
 	}
 	cmd.Flags().Bool("stdio", true, "use stdin and stdout, which is the only way; some editors pass this flag")
+	cmd.Flags().Int("clientProcessId", 0, "ignored, because the server exits when stdin is closed; some editors pass this flag")
 	return cmd
 }
 
