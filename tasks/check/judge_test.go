@@ -221,6 +221,20 @@ func TestJudge(t *testing.T) {
 			want: "warning member-down b", cause: "etcd.service has failed (panic: failed to read WAL, cannot be repaired: walpb: crc mismatch); its data is damaged or out of date.",
 			command: "etcdplay run replace-member --var failed=b",
 		},
+		"down with a limit on the size of files": {
+			members: 5, change: func(f *fixture) {
+				f.stop(1)
+				f.Hosts[1].Failure = "failed to read WAL, cannot be repaired: file too large"
+			},
+			want: "warning member-down b", command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
+		},
+		"down with a limit on open files": {
+			members: 5, change: func(f *fixture) {
+				f.stop(1)
+				f.Hosts[1].Failure = "failed to recover v3 backend from snapshot: too many open files"
+			},
+			want: "warning member-down b", command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
+		},
 		"runs, and does not answer": {
 			members: 5, change: func(f *fixture) { f.stop(1); f.Hosts[1].State = "active" },
 			want: "warning member-down b", cause: "connection refused",

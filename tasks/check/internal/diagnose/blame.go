@@ -36,7 +36,7 @@ func (b Blame) IsGuess() bool { return b.mention == byWord }
 // one of etcd's files has changed, because only another start can show whether that was the fix.
 func (j *judge) blameSettings(h *facts.Host) Blame {
 	b := Blame{Host: h}
-	hasOtherCause := exitedOnDamage(h) || exitedOnMissingSnapshot(h) || exitedOnTakenPort(h)
+	hasOtherCause := exitedOnData(h) || exitedOnMissingSnapshot(h) || exitedOnTakenPort(h)
 	if !h.FailureIsCurrent || hasOtherCause {
 		return b
 	}

@@ -23,7 +23,17 @@ var missingSnapWords = lazyregexp.New(`wal: (file not found|slice bounds out of 
 // settingWords match what etcd says at its end if it refuses its settings.
 var settingWords = lazyregexp.New(`verify(ing)? flags|flag provided but not defined|invalid value|conflicting environment variable|cannot assign requested address`)
 
-func exitedOnDamage(h *facts.Host) bool { return damageWords.MatchString(h.Failure) }
+// systemWords match errors of the operating system. etcd reports them in the same words as damage, but they say nothing
+// about the data.
+var systemWords = lazyregexp.New(`file too large|no space left on device|disk quota exceeded|read-only file system|input/output error|` +
+	`permission denied|operation not (permitted|supported)|too many open files|cannot allocate memory|resource temporarily unavailable|` +
+	`no locks available|stale (NFS )?file handle|device or resource busy|transport endpoint is not connected`)
+
+func exitedOnData(h *facts.Host) bool { return damageWords.MatchString(h.Failure) }
+
+func exitedOnDamage(h *facts.Host) bool {
+	return exitedOnData(h) && !systemWords.MatchString(h.Failure)
+}
 
 func exitedOnMissingSnapshot(h *facts.Host) bool { return missingSnapWords.MatchString(h.Failure) }
 
