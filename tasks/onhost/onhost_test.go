@@ -291,9 +291,12 @@ func TestMisfit(t *testing.T) {
 		tool.Ask(t.Context(), here(t), "echo", question{}, &reply{}),
 		tool.Do(t.Context(), here(t), nil, "echo", question{}, &reply{}),
 	} {
-		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "Use an etcdplay binary built for that host") {
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.HasSuffix(err.Error(), "Use an etcdplay binary built for that host") {
 			t.Errorf("got %v", err)
 		}
+	}
+	if why := WhyIncompatible(t.Context(), here(t)); why != "" {
+		t.Errorf("this machine: got %q", why)
 	}
 	if _, err := Find(t.Context(), foreign{here(t), "sh: no\n"}); err == nil {
 		t.Error("a host that says nothing of use is taken for one")

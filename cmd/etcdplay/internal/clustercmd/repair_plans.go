@@ -95,7 +95,7 @@ func (t *checkTarget) addRepairPlans(ctx context.Context, ui *console.Console, r
 		return
 	}
 	if notes := describeRefusals(t.planRepairs(ctx, ui)); len(notes) > 0 {
-		others := slices.DeleteFunc(r.Findings, func(f check.Finding) bool { return f.Code == repairRefused })
+		others := slices.DeleteFunc(r.Findings, func(f check.Finding) bool { return f.Code == repairRefused && f.Level == check.Note })
 		r.Findings, r.Level = append(others, notes...), max(r.Level, check.Note)
 	}
 }

@@ -38,17 +38,21 @@ const (
 	InventoryURLUnused
 	UnitUncontrolled
 	InventoryDataDirUnused
+	HostIncompatible
 )
 
-// rating is what the differences in one finding have in common. With a need, the finding is a warning, and else a note.
+// rating is what the differences in one finding have in common. With a need or isWarning, the finding is a warning, and
+// else a note.
 type rating struct {
 	code string
 	cure CureKind
 	need Need
+
+	isWarning bool
 }
 
 func newDifference(kind DifferenceKind, code string, cure CureKind, need Need) *Difference {
-	return &Difference{Kind: kind, rating: rating{code, cure, need}}
+	return &Difference{Kind: kind, rating: rating{code: code, cure: cure, need: need}}
 }
 
 // judgeDifferences has one finding for all differences with the same rating.
@@ -70,6 +74,9 @@ func (j *judge) judgeDifferences() {
 	}
 	for _, r := range ratings {
 		f := j.addShared(Note, r.code, hosts[r], Differences{all[r]}).advise(r.cure)
+		if r.isWarning {
+			f.Level = Warning
+		}
 		if r.need != "" {
 			f.Level = Warning
 			f.require(r.need, hosts[r]...)
@@ -89,6 +96,9 @@ func (j *judge) listDifferences(h *facts.Host, m world.Member) []*Difference {
 	found = append(found, j.compareWithInventory(h, m))
 	if !hasOtherFinding && h.Manager == "" {
 		found = append(found, findRefusal(h))
+	}
+	if h.Incompatible != "" && h.Manager == "" { // backups work, so nothing else shows this before an outage
+		found = append(found, &Difference{Kind: HostIncompatible, rating: rating{code: "repair-refused", cure: CorrectBeforeRepair, isWarning: true}})
 	}
 	return lists.Without(found, nil)
 }

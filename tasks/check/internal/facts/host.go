@@ -36,6 +36,7 @@ type Host struct {
 	ExitCode              int    // of the last process
 	OnlyMask, OnlyMaskFix string // see etcdunit.WhyOnlyMask
 	Uncontrolled          string // why playbooks could not stop etcd, or determine its settings
+	Incompatible          string // why etcdplay cannot run there, which a restore needs
 	Pod                   Pod
 
 	// The exit that Failure quotes.

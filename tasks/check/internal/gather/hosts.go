@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
@@ -175,6 +176,7 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 		noteStart(h.Host, seen.BootSettings())
 		reading.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readStart(ctx, r) }) })
 	}
+	reading.Go(func() { h.Incompatible = onhost.WhyIncompatible(ctx, r) })
 	var noSpace error
 	if h.DataDir != "" {
 		reading.Go(func() {

@@ -95,6 +95,30 @@ func TestSlowHost(t *testing.T) {
 	}
 }
 
+// sparcHost has an architecture for which there is no etcdplay.
+type sparcHost struct{ slowHost }
+
+func (sparcHost) Query(_ context.Context, c conn.Command) (conn.Result, error) {
+	if strings.Contains(strings.Join(c.Argv, " "), "uname -m") {
+		return conn.Result{Stdout: []byte("Linux\nsparc64\n")}, nil
+	}
+	return conn.Result{}, nil
+}
+
+func TestImpossibleRestoreIsWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(3)
+		l := engine.Look{Cluster: f.Client, At: func(context.Context, string) (conn.Reader, error) { return sparcHost{}, nil }}
+		g := &Reading{look: l, options: Options{Hosts: []engine.HostSpec{{Name: "a"}}}}
+		g.readHosts(t.Context(), l)
+		f.Hosts[0] = g.Facts.Hosts[0]
+		warns := func(f *diagnose.Finding) bool { return f.Code == "repair-refused" && f.Level == diagnose.Warning }
+		if found := diagnose.Judge(f).Findings; !slices.ContainsFunc(found, warns) {
+			t.Errorf("got %+v, want the warning repair-refused", found)
+		}
+	})
+}
+
 // TestUnreadHostIsJudgedByItsError gives each error the text of another one.
 func TestUnreadHostIsJudgedByItsError(t *testing.T) {
 	for _, c := range []struct {

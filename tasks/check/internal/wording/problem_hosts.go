@@ -125,6 +125,8 @@ func (w Writer) describeDifference(d diagnose.Difference) string {
 		return fmt.Sprintf("etcd does not listen at the inventory's client URL %s; the member list has %s", prose.List(w.Spec(h.Name).Member.ClientURLs), prose.List(m.ClientURLs))
 	case diagnose.UnitUncontrolled:
 		return h.Uncontrolled
+	case diagnose.HostIncompatible:
+		return "a restore is not possible, because " + h.Incompatible
 	case diagnose.InventoryDataDirUnused:
 		return h.OtherDataDir
 	}
