@@ -52,6 +52,7 @@ func (p prober) Probe(ctx context.Context, h engine.Hands, planned engine.StartP
 	}
 	t := &probe{Hands: h, needsEdit: !planned.Edit.Idle}
 	failure := t.try(ctx, planned.Edit.Args)
+	outcome := describeFailure(errors.Join(failure, ctx.Err()))
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute)
 	defer cancel()
@@ -70,8 +71,17 @@ func (p prober) Probe(ctx context.Context, h engine.Hands, planned engine.StartP
 	if err := t.returnToService(ctx); err != nil {
 		state += fmt.Sprintf(", but etcd could not be returned to service there (%v)", err)
 	}
-	return fmt.Errorf("the member was not removed, because the start probe on %s shows that its replacement would not work. %s. The cause: %w",
-		host, state, failure)
+	return fmt.Errorf("the member was not removed, because the start probe on %s %s. %s. The cause: %w", host, outcome, state, failure)
+}
+
+// describeFailure says what a probe has shown that has ended with err.
+func describeFailure(err error) string {
+	for _, interruption := range []error{context.DeadlineExceeded, context.Canceled, conn.ErrUnreachable, conn.ErrOutcomeUnknown} {
+		if errors.Is(err, interruption) {
+			return "did not finish, so it is not known whether its replacement would work"
+		}
+	}
+	return "shows that its replacement would not work"
 }
 
 // probe is one start probe on the host of its Hands.

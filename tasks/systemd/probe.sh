@@ -12,10 +12,14 @@ shift 3
 # It is not a database, so an etcd that gets the lock after all panics instead of starting without data.
 placeholder='Placeholder of a start probe of etcdplay. This is not a database, and can be removed.'
 
-# The holder has the locked database as descriptor 9. It ends when the flag $1 is gone, or after three minutes.
+# The holder has the locked database as descriptor 9. It ends when the flag $1 is gone, on a signal, or after three minutes.
 # An etcd that has that file open is waiting for the lock, and must not get it.
 holder='
 	rounds=3600
+	trap rounds=0 HUP TERM
+	[ -e /proc/$$/fd/9 ] || exit
+	echo holding
+	exec >/dev/null
 	while [ -e "$1" ] && [ $((rounds -= 1)) -gt 0 ]; do sleep 0.05; done
 	rm -f "$1"
 	for name in $(grep -l ^etcd /proc/[0-9]*/comm); do
@@ -78,6 +82,17 @@ provide_database() { # DATA
 	as_user sh -c '[ -w "$0/member" ] && [ -w "$0/member/snap" ] && [ -f "$1" ] && [ -r "$1" ] && [ -w "$1" ]' "$1" "$db"
 }
 
+# The pipe ends only when the holder has left this session, whose processes may be ended with this script.
+# Its text is in a variable, because systemd-run may expand the dollar signs in an argument.
+start_holder() { # [WRAPPER...]
+	[ "$(HOLDER=$holder setsid "$@" sh -c 'eval "$HOLDER"' holder "$flag" </dev/null 2>/dev/null 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- &)" = holding ]
+}
+
+# With KillUserProcesses=yes, only a unit of its own lets the holder outlive the login. A sandbox has no units.
+start_holder_in_scope() {
+	[ -z "$root" ] && start_holder systemd-run --quiet --no-ask-password --scope --description='Start probe of etcdplay'
+}
+
 begin() {
 	set -e
 	data=$root$1 db=$root$1/member/snap/db user=$2
@@ -98,8 +113,7 @@ begin() {
 	sync "$record" "${record%/*}"
 	mkdir -p "${flag%/*}"
 	: >"$flag"
-	# The pipe ends only when the holder has left this session, whose processes may be ended with this script.
-	{ setsid sh -c "exec >/dev/null; $holder" holder "$flag" </dev/null 2>/dev/null 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- & } | cat
+	start_holder_in_scope || start_holder || give_up 3 "the process that holds the lock on the database does not start"
 	stat -Lc %i "$db"
 }
 

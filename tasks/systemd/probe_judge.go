@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,14 @@ func (t *probe) judgeStart(ctx context.Context, inode uint64, edited []engine.Di
 		return fmt.Errorf("etcd opens %s, but the run would set aside %s. Point both etcd's settings and data_dir in the inventory to the directory that etcd really uses",
 			describeDatabase(p), t.Cluster.DataDir)
 	}
+	wrong := t.judgeSettings(ctx, p, edited)
+	if _, isUnread := errors.AsType[notProbed](wrong); wrong != nil && !isUnread {
+		return wrong
+	}
+	return cmp.Or(t.judgePeerPort(ctx, p), wrong)
+}
+
+func (t *probe) judgeSettings(ctx context.Context, p proc.Process, edited []engine.Diff) error {
 	if !t.needsEdit {
 		return nil
 	}
