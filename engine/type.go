@@ -267,6 +267,11 @@ type Look struct {
 	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
 	// begun its own change, that is the last one. It is nil outside a run.
 	Earlier func() ([]Step, error)
+	// RollsBack says, in a run, that the task belongs to a rescue, an always block or a way back, or to a playbook that
+	// one of them calls.
+	RollsBack bool
+	// Resumes says, in a Precheck, that the plan is for a run that has begun, and may have changed the host.
+	Resumes bool
 }
 
 // Hands is what Apply gets: Look, and a host that can be changed.

@@ -24,6 +24,8 @@ type runWalk struct {
 	program *engine.Program
 	prefix  string       // of addresses
 	back    *wayBackWalk // nil unless the program is a way back, or is called by one
+
+	isCalledByRollback bool
 }
 
 // phaseKey names the phase with index i in the run journal.

@@ -105,7 +105,7 @@ func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 			return cty.NilVal, engine.Tag(err, errOtherPlaybook)
 		}
 	}
-	w := runWalk{runner: x.runner, program: program, prefix: x.address + "/", back: x.back}
+	w := runWalk{runner: x.runner, program: program, prefix: x.address + "/", back: x.back, isCalledByRollback: x.rollsBack()}
 	s := evaluate.NewScope(x.env.Identity)
 	if err := w.runPhases(ctx, s); err != nil {
 		return cty.NilVal, err

@@ -380,6 +380,9 @@ func (x *taskRun) connectHost(ctx context.Context) (conn.Host, error) {
 	return h, err
 }
 
+// rollsBack is engine.Look.RollsBack.
+func (x *taskRun) rollsBack() bool { return x.place != engine.InPhase || x.isCalledByRollback }
+
 // readOnlyLook returns the task's read-only access to its host and cluster.
 func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 	l := x.env.access().NewLook(x.runWalk.program, nil)
@@ -396,6 +399,7 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 		l.Host = observe.ReadOnly{Reader: h}
 	}
 	l.Failed, l.Earlier = x.others, x.listEarlier
+	l.RollsBack = x.rollsBack()
 	l.Warn = func(summary, detail string) {
 		x.warn(engine.Diagnostic{Severity: engine.Warning, Summary: summary, Detail: detail})
 	}

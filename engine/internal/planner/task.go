@@ -265,7 +265,9 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 			host = planned
 		}
 	}
-	err := t.Type.Precheck(ctx, w.env.NewLook(w.program, host), args, w.world)
+	look := w.env.NewLook(w.program, host)
+	look.Resumes = w.resumed != nil
+	err := t.Type.Precheck(ctx, look, args, w.world)
 	var refusal *world.Refusal
 	switch {
 	case err == nil:
