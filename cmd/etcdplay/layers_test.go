@@ -91,7 +91,7 @@ var layers = []layer{
 	{path: "tasks/etcd/internal/auth", ours: append([]string{"tasks/etcd/internal/access", "tasks/clientcert"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/etcd/internal/trust", ours: append([]string{"tasks/etcd/internal/access", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/etcd", ours: append([]string{"tasks/etcd/", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
-	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/internal/compose"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "engine/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal", "tasks/internal/quorum"}},

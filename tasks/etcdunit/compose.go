@@ -25,11 +25,12 @@ type composeFiles struct {
 
 	// evaluated has the Start for each text of the files. Compose takes tenths of a second, and edits try many texts.
 	evaluated map[string]Start
+	mounts    map[string][]container.Mount // by the Surroundings of the files
 }
 
 // findComposeFiles asks Docker and systemd what no edit changes.
 func findComposeFiles(ctx context.Context, r conn.Reader, s compose.Service) (*composeFiles, error) {
-	d := &composeFiles{Service: s, evaluated: map[string]Start{}}
+	d := &composeFiles{Service: s, evaluated: map[string]Start{}, mounts: map[string][]container.Mount{}}
 	var err error
 	d.found, err = s.Find(ctx, r)
 	if failure, ok := errors.AsType[*container.EngineError](err); ok {
@@ -77,6 +78,9 @@ func (d *composeFiles) evaluate(ctx context.Context, r conn.Reader, files []comp
 		why = d.whyBlocked
 	}
 	if why == "" {
+		if spec.Mounts, err = d.findMounts(ctx, r, files, config); err != nil {
+			return Start{}, err
+		}
 		if spec, err = compose.Docker.Resolve(ctx, r, spec); err != nil {
 			return Start{}, err
 		}
@@ -88,6 +92,17 @@ func (d *composeFiles) evaluate(ctx context.Context, r conn.Reader, files []comp
 	s.surroundings = config.Surroundings
 	s.whyUnread = why
 	return s, nil
+}
+
+func (d *composeFiles) findMounts(ctx context.Context, r conn.Reader, files []compose.File, config compose.Config) ([]container.Mount, error) {
+	if mounts, isKnown := d.mounts[config.Surroundings]; isKnown {
+		return mounts, nil
+	}
+	mounts, err := d.FindMounts(ctx, r, d.found, files, config)
+	if err == nil {
+		d.mounts[config.Surroundings] = mounts
+	}
+	return mounts, err
 }
 
 func (d *composeFiles) isManifest(path string) bool { return slices.Contains(d.Files, path) }

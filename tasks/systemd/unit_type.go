@@ -22,6 +22,7 @@ func Unit() *engine.Type {
 			"The plan lists the differences. " +
 			"The restart is refused if the member would not come back, or if the change to another etcd version is not safe. " +
 			"A stop is refused if the data of the running etcd would not survive it. " +
+			"Under Compose, the plan lists how the next container differs, and the task is refused if a value from a shell or a network that was connected by hand would be lost. " +
 			"After a restart, the process has to show the settings that the run wrote, the expected database, and the peer connections that it had before. " +
 			"The plan refuses the first start of a member that it adds or restores if that would fail: because of its settings, etcd version, certificates, or old data. " +
 			"Before a member starts without data, the run measures the fsync time where its WAL will be, and warns if that is above etcd's limit. " +
@@ -29,11 +30,16 @@ func Unit() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit, Aside: []string{"data_copy"},
-		Observe: observeMember, Precheck: precheckStart, Guard: guardMember, Verify: verifyMember, Advance: advanceUnit,
+		Observe: observeMember, Precheck: precheckMember, Guard: guardMember, Verify: verifyMember, Advance: advanceUnit,
 		Plan: func(p engine.Planning, a unitArgs, s memberState) (engine.Planned, unitResults) {
-			return planUnit(p, a, s.unitState)
+			planned, results := planUnit(p, a, s.unitState)
+			planned.Warnings = append(planned.Warnings, s.container.listWarnings(p.Host)...)
+			return planned, results
 		},
 		Apply: func(ctx context.Context, h engine.Hands, a unitArgs, s memberState) (unitResults, error) {
+			for _, w := range s.container.listWarnings(h.Host.Name()) {
+				h.Warn(w.Summary, w.Detail)
+			}
 			return applyUnit(ctx, h, a, s.unitState)
 		},
 		Settle: func(ctx context.Context, l engine.Look, a unitArgs, s memberState) (engine.Settlement, unitResults, error) {
@@ -51,6 +57,8 @@ type memberState struct {
 	Stops   bool         `json:"stops,omitempty"`  // the task stops an etcd that runs
 	Starts  bool         `json:"starts,omitempty"` // the task starts the unit
 	Process processState `json:"process,omitzero"` // if it stops one
+
+	container nextContainer
 }
 
 // observeMember also asks the process of a member that is going to be stopped.
@@ -67,11 +75,21 @@ func observeMember(ctx context.Context, l engine.Look, a unitArgs) (s memberStat
 	if stopsMember && (s.phase() == running || s.phase() == starting) {
 		s.Stops, s.Process = true, process
 	}
+	if err == nil && !s.satisfies(a) {
+		s.container, err = observeContainer(ctx, l, a)
+	}
 	return s, err
 }
 
+func precheckMember(ctx context.Context, l engine.Look, a unitArgs, w *world.World) error {
+	if err := precheckContainer(ctx, l, a); err != nil {
+		return err
+	}
+	return precheckStart(ctx, l, a, w)
+}
+
 func guardMember(host string, a unitArgs, s memberState, w *world.World) world.Verdict {
-	v := guardUnit(host, a, s.unitState, w)
+	v := s.container.guard(guardUnit(host, a, s.unitState, w))
 	m := w.Cluster.OnHost(host)
 	hasClusterData := m != nil && m.Health == world.Healthy // other data in another directory is safe there
 	return s.Process.guardStop(v, host, a.State == "masked" && (hasClusterData || a.AllowDowntime))

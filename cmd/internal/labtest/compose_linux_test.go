@@ -144,3 +144,77 @@ func (c containerCluster) finish(command, id string) {
 		c.t.Fatalf("got the greetings %v and the members\n%s", greetings, members)
 	}
 }
+
+// TestComposeKeepsContainer has values from the owner's shell, and a network that was connected by hand. It follows the
+// advice of the refusal, and then applies an edit by a restart.
+func TestComposeKeepsContainer(t *testing.T) {
+	for name, tool := range map[string]string{"plugin": "docker compose", "standalone": "docker-compose"} {
+		t.Run(name, func(t *testing.T) {
+			c := containerCluster{newEngineLab(t, "docker").startForeign(t, "tool='"+tool+"'\n"+readText(t, "testdata/compose-shell.sh")), "docker"}
+			c.writeInventory()
+			if inventory := readText(t, c.file); strings.Contains(inventory, "/opt/stack/data") || !strings.Contains(inventory, "/srv/etcd") {
+				t.Errorf("init has not found the data:\n%s", inventory)
+			}
+			if !strings.Contains(c.refusals, "an upgrade would be refused. keeps-container") {
+				t.Error("init does not foretell the refusal of an upgrade")
+			}
+			c.followRefusal()
+			c.applyEdit()
+			c.connectDuringRun()
+		})
+	}
+}
+
+func (c containerCluster) followRefusal() {
+	const describe = `docker inspect -f '{{.HostConfig.PortBindings}} {{range .Mounts}}{{.Source}} {{end}}{{range .Config.Env}}{{.}} {{end}}' etcd | tr ' ' '\n' | grep -v affinity | sort`
+	c.shell(2, "docker network create extra && docker network connect extra etcd")
+	before, processes := c.shell(2, describe), c.listProcesses()
+	out, code := c.attempt(nil, c.arguments("rolling-restart")...)
+	c.t.Log(out)
+	if code == 0 || c.listProcesses() != processes || !strings.Contains(out, "extra: {external: true}") {
+		c.t.Fatal("want a refusal before any restart, with the lines for the network")
+	}
+	if strings.Contains(out+c.refusals, "hunter2") || strings.Contains(out, "replace-member") {
+		c.t.Error("the refusal has a secret, or advises a replacement")
+	}
+	lines := strings.Fields(strings.Join(regexp.MustCompile(`(?m)^ +[A-Z_]+=\S+$`).FindAllString(out, -1), " "))
+	c.shell(2, `cd /opt/stack; printf '%s\n' SITE_PASSWORD=hunter2 `+strings.Join(lines, " ")+` >.env
+printf '%s\n' '    networks: {default: {}, extra: {}}' 'networks: {extra: {external: true}}' >>compose.yaml`)
+	out = c.run("restart-member", "member=m2")
+	if after := c.shell(2, describe); after != before || strings.Contains(out, "The next container") {
+		c.t.Fatalf("got\n%s\nwant\n%s\nand no warning:\n%s", after, before, out)
+	}
+}
+
+// applyEdit has the run edit a default too, which must not count as a value from a shell.
+func (c containerCluster) applyEdit() {
+	c.shell(2, `sed -i '/networks:/d; s/"2380:2380"/&, "2381:2381"/' /opt/stack/compose.yaml`)
+	out := strings.Join(strings.Fields(c.run("configure-member", "member=m2", "set=snapshot-count=54321")), " ")
+	const want = "which changes: network extra: connected -> none; port 2381/tcp: none -> 0.0.0.0:2381."
+	if !strings.Contains(out, want) || strings.Count(out, "which changes:") != 1 {
+		c.t.Errorf("want %q once in\n%s", want, out)
+	}
+	c.shell(2, "docker port etcd 2381 && docker inspect etcd | grep 54321")
+}
+
+// connectDuringRun holds that a run refuses what its plan could not know, but not its rescue.
+func (c containerCluster) connectDuringRun() {
+	before := c.listProcesses()
+	c.expectFailure("keeps-container", c.lab.file("late.hcl", `playbook "late" { language = 1 }
+phase "restart" {
+  on = host.m2
+  task "exec" "connect" {
+    on   = host.m2
+    argv = ["docker", "network", "connect", "extra", "etcd"]
+  }
+  task "systemd_unit" "restart" { state = "restarted" }
+  rescue {
+    task "systemd_unit" "back" { state = "restarted" }
+  }
+}
+`))
+	c.awaitGreeting(2)
+	if c.listProcesses() == before {
+		c.t.Error("the rescue has not restarted the member")
+	}
+}

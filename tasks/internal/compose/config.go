@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -27,6 +28,10 @@ type Config struct {
 	Surroundings string
 
 	own string // a checksum of the whole service
+
+	attachments        attributes // the ports, mounts and networks
+	borrowsMounts      bool       // it has further mounts, those of another container
+	usesDefaultNetwork bool
 }
 
 // printed is the output of the command config. Compose 1 leaves more as it was written.
@@ -39,11 +44,22 @@ type printed struct {
 		Entrypoint, Command commandLine
 		Environment         map[string]*scalar // nil for a variable that is taken from the shell, which has none
 		Volumes             []volume
+		VolumesFrom         []string `json:"volumes_from"`
+		Secrets, Configs    []grant
+		Ports               []port
+		NetworkMode         string `json:"network_mode"`
+		Networks            map[string]struct {
+			IPv4 string `json:"ipv4_address"`
+			IPv6 string `json:"ipv6_address"`
+		}
 	}
-	Volumes map[string]struct {
-		Name     string
-		External any
-	}
+	Volumes, Networks, Secrets, Configs resources
+}
+
+// resources are the volumes, networks, secrets or configs of a project, by their keys.
+type resources map[string]struct {
+	Name, File string
+	External   any
 }
 
 // scalar is a text, also if YAML has it as a number. Compose prints each dollar sign twice.
@@ -82,23 +98,28 @@ func (c *commandLine) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-type volume container.Mount
+type volume struct {
+	container.Mount
+	isReadOnly bool
+}
 
 func (v *volume) UnmarshalJSON(text []byte) error {
 	if short, err := strconv.Unquote(string(text)); err == nil {
-		*v = volume(container.ParseVolume(short))
+		options := strings.Split(short[strings.LastIndex(short, ":")+1:], ",")
+		*v = volume{container.ParseVolume(short), slices.Contains(options, "ro")}
 		return nil
 	}
 	var long struct {
 		Type, Source, Target string
 		Volume               struct{ Subpath string }
+		ReadOnly             scalar `json:"read_only"`
 	}
 	err := json.Unmarshal(text, &long)
-	*v = volume{Target: long.Target}
-	switch {
-	case long.Type == "bind":
+	*v = volume{container.Mount{Target: long.Target, Subpath: long.Volume.Subpath}, long.ReadOnly == "true"}
+	switch long.Type {
+	case "bind":
 		v.Source = long.Source
-	case long.Type == "volume" && long.Volume.Subpath == "":
+	case "volume":
 		v.Volume = long.Source
 	}
 	return err
@@ -132,16 +153,22 @@ func (s Service) parseConfig(text []byte) (Config, error) {
 		}
 	}
 	for _, v := range service.Volumes {
-		v.Volume = p.nameVolume(c.Project, v.Volume)
-		c.Mounts = append(c.Mounts, container.Mount(v))
+		v.Volume = p.Volumes.name(c.Project, v.Volume)
+		if v.Subpath != "" {
+			v.Mount = container.Mount{Target: v.Target}
+		}
+		c.Mounts = append(c.Mounts, v.Mount)
 	}
+	c.attachments = p.listAttachments(c.Project, s.Name)
+	c.borrowsMounts = len(service.VolumesFrom) > 0
+	c.usesDefaultNetwork = c.attachments[Attribute{Network, p.Networks.name(c.Project, "default")}] != ""
 	c.own, c.Surroundings, err = s.sumParts(document)
 	return c, err
 }
 
-// nameVolume returns Docker's name for a volume of the project; "" for none.
-func (p printed) nameVolume(project, key string) string {
-	v := p.Volumes[key]
+// name returns Docker's name for a volume or network of the project; "" for none.
+func (all resources) name(project, key string) string {
+	v := all[key]
 	switch {
 	case key == "", v.Name != "":
 		return v.Name

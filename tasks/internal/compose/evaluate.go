@@ -89,6 +89,11 @@ func (s Service) isUnused(ctx context.Context, r conn.Reader, files []File, with
 }
 
 func (s Service) runConfig(ctx context.Context, r conn.Reader, files []File, variables ...string) (conn.Result, error) {
+	return s.runOn(ctx, r, files, variables, "config")
+}
+
+// runOn runs a command of Compose that only reads the files.
+func (s Service) runOn(ctx context.Context, r conn.Reader, files []File, variables []string, args ...string) (conn.Result, error) {
 	var sums strings.Builder
 	var archive bytes.Buffer
 	writer := tar.NewWriter(&archive)
@@ -106,6 +111,6 @@ func (s Service) runConfig(ctx context.Context, r conn.Reader, files []File, var
 	}
 	// Services of all profiles may share a variable. The client would greet the daemon, which starts one that is stopped.
 	variables = append(variables, "COMPOSE_PROFILES=*", "DOCKER_HOST=unix:///dev/null")
-	argv := append([]string{"sh", "-c", evaluateScript, "sh", sums.String()}, s.isolate(variables, "config")...)
+	argv := append([]string{"sh", "-c", evaluateScript, "sh", sums.String()}, s.isolate(variables, args...)...)
 	return r.Query(ctx, conn.Command{Argv: argv, Stdin: archive.Bytes(), Unaffected: true, Brief: true})
 }

@@ -20,10 +20,7 @@ type File struct{ Path, Text string }
 // ReadFiles returns the Compose files, the service's env_file, and last the file with the variables of the project. The
 // error wraps conn.ErrNoUnit if the first Compose file does not exist. Other missing files are left to Compose.
 func (s Service) ReadFiles(ctx context.Context, r conn.Reader) ([]File, error) {
-	ofProject := s.EnvFiles
-	if len(ofProject) == 0 {
-		ofProject = []string{path.Join(s.dir(), ".env")}
-	}
+	ofProject := s.listVariableFiles()
 	files, err := readExisting(ctx, r, slices.Concat(s.Files, ofProject))
 	if err != nil {
 		return nil, err
@@ -35,6 +32,14 @@ func (s Service) ReadFiles(ctx context.Context, r conn.Reader) ([]File, error) {
 	named := lists.Without(lists.FlatMap(files[:declaring], s.listEnvFiles), ofProject...)
 	ofService, err := readExisting(ctx, r, lists.AppendNew(nil, named...))
 	return slices.Insert(files, declaring, ofService...), err
+}
+
+// listVariableFiles returns the files with the variables of the project. The last one takes precedence.
+func (s Service) listVariableFiles() []string {
+	if len(s.EnvFiles) == 0 {
+		return []string{path.Join(s.dir(), ".env")}
+	}
+	return s.EnvFiles
 }
 
 func readExisting(ctx context.Context, r conn.Reader, paths []string) (files []File, err error) {

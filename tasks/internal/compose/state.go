@@ -96,8 +96,7 @@ func (s Service) State(ctx context.Context, r conn.Reader) (conn.Unit, error) {
 		return conn.Unit{}, err
 	}
 	found, err := s.Find(ctx, r)
-	daemonIsDown := slices.Contains([]string{"inactive", "failed"}, daemon.ActiveState)
-	if _, isOfEngine := errors.AsType[*container.EngineError](err); err != nil && (!isOfEngine || !daemonIsDown) {
+	if _, isOfEngine := errors.AsType[*container.EngineError](err); err != nil && (!isOfEngine || !isDown(daemon)) {
 		return conn.Unit{}, err
 	}
 	u := conn.Unit{
@@ -121,6 +120,10 @@ func (s Service) State(ctx context.Context, r conn.Reader) (conn.Unit, error) {
 	}
 	u.UnitFileState, err = s.describeBoot(ctx, r, found, daemon)
 	return u, err
+}
+
+func isDown(daemon conn.Unit) bool {
+	return daemon.ActiveState == "inactive" || daemon.ActiveState == "failed"
 }
 
 func describeProcess(u *conn.Unit, c container.Container) {

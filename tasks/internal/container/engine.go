@@ -210,6 +210,21 @@ type Container struct {
 	Started  time.Time // the last time; zero if never
 	Restarts int       // by its Policy
 	Policy   string    // for restarts: always, unless-stopped, on-failure, or no
+
+	Created     time.Time
+	Ports       map[string][]Binding // by the container's port, such as 2379/tcp
+	Networks    map[string]Endpoint  // by name
+	NetworkMode string               // the network that it was created in
+	ReadOnly    []string             // the targets of such Mounts
+}
+
+// Binding is where the host publishes a port. Empty fields are left to the engine.
+type Binding struct{ HostIP, HostPort string }
+
+// Endpoint is a container's connection to a network.
+type Endpoint struct {
+	Aliases    []string
+	IPAMConfig struct{ IPv4Address, IPv6Address string } // only fixed addresses
 }
 
 type inspected struct {
@@ -221,8 +236,17 @@ type inspected struct {
 		Pid, ExitCode int
 		StartedAt     time.Time
 	}
-	HostConfig struct{ RestartPolicy struct{ Name string } }
-	Mounts     []struct{ Name, Source, Destination string }
+	Created    time.Time
+	HostConfig struct {
+		RestartPolicy struct{ Name string }
+		PortBindings  map[string][]Binding
+		NetworkMode   string
+	}
+	NetworkSettings struct{ Networks map[string]Endpoint }
+	Mounts          []struct {
+		Name, Source, Destination string
+		RW                        bool
+	}
 }
 
 // Inspect returns those of the containers with these names or IDs that exist.
@@ -256,9 +280,13 @@ func (i inspected) toContainer(e Engine) Container {
 		ID: i.ID, Name: strings.TrimPrefix(i.Name, "/"), ImageID: i.Image, Labels: i.Config.Labels,
 		Status: i.State.Status, PID: i.State.Pid, ExitCode: i.State.ExitCode, Started: i.State.StartedAt,
 		Restarts: i.RestartCount, Policy: i.HostConfig.RestartPolicy.Name,
+		Created: i.Created, Ports: i.HostConfig.PortBindings, Networks: i.NetworkSettings.Networks, NetworkMode: i.HostConfig.NetworkMode,
 	}
 	for _, m := range i.Mounts {
 		c.Mounts = append(c.Mounts, Mount{Target: m.Destination, Source: m.Source, Volume: m.Name})
+		if !m.RW {
+			c.ReadOnly = append(c.ReadOnly, m.Destination)
+		}
 	}
 	return c
 }

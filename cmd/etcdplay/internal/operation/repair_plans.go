@@ -86,10 +86,17 @@ func describeErrors(ds engine.Diagnostics) string {
 	var sentences []string
 	for _, d := range ds {
 		for i, text := range append(strings.Split(cmp.Or(d.Detail, d.Summary), "\n\n"), d.Notes...) {
-			if text = prose.OneLine(text); i > 0 {
+			isVerbatim := strings.HasPrefix(text, "  ") // lines to copy
+			if text = prose.OneLine(text); i > 0 && !isVerbatim {
 				text = engine.Capitalize(text)
 			}
-			if d.Severity == engine.Error && text != "" {
+			switch {
+			case d.Severity != engine.Error || text == "":
+			case isVerbatim:
+				sentences = append(sentences, "`"+text+"`.")
+			case strings.HasSuffix(text, ":"):
+				sentences = append(sentences, text)
+			default:
 				sentences = append(sentences, strings.TrimSuffix(text, ".")+".")
 			}
 		}

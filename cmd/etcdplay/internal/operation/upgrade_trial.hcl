@@ -30,4 +30,11 @@ phase "trial" {
   }
 
   task "etcd_configure" "tag" { version = var.next }
+
+  # Only under Compose can a stop lose something that the files lack.
+  task "systemd_unit" "stop" {
+    when           = startswith(cluster.unit, "compose:")
+    state          = "stopped"
+    allow_downtime = true
+  }
 }
