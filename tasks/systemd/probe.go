@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
 // A start probe lets the real unit start etcd, with the edit that the run is going to make, while another process
@@ -96,6 +97,9 @@ type probe struct {
 
 // try makes the probe, and leaves it to end to put everything back.
 func (t *probe) try(ctx context.Context, planned cty.Value) error {
+	if err := preserve.TryDirectory(ctx, t.Host, t.Cluster.DataDir); err != nil {
+		return err
+	}
 	unit, units := t.Cluster.Unit, t.Host.Units()
 	u, seen, err := readProcesses(ctx, t.Host, unit)
 	if err != nil && !errors.Is(err, conn.ErrNoUnit) { // the edit may create it
