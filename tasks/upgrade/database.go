@@ -73,6 +73,7 @@ func (f hostFile) ReadAt(p []byte, offset int64) (int, error) {
 	// The path is relative because a host's root can be a folder of this machine.
 	r, err := f.r.Query(f.ctx, conn.Command{Argv: []string{
 		"dd", "if=." + f.path, "bs=" + strconv.Itoa(ondisk.Block), "skip=" + strconv.FormatInt(offset/ondisk.Block, 10), "count=" + strconv.Itoa(len(p)/ondisk.Block), "status=none",
+		"iflag=fullblock", // without it, the dd of uutils 0.0.30 drops what follows the last newline of a block
 	}})
 	switch {
 	case err != nil:
