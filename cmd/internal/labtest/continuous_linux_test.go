@@ -135,7 +135,8 @@ func (s *story) awaitOneRange() {
 func (s *story) expectRecorder(state string) {
 	s.t.Helper()
 	list := s.etcdplay(0, "schedule", "--on", hostName(recorderHost))
-	s.says(strings.Join(strings.Fields(list), " "), "(recorder) lab - "+state+" - "+recorderUnit)
+	s.says(strings.Join(strings.Fields(list), " "), "(recorder) lab 2", "Z "+state+", last segment ", "s ago - "+recorderUnit)
+	s.says(s.etcdplay(0, "schedule", "--on", hostName(recorderHost), "--json"), `"state":"`+state+`","last_segment":"2`)
 }
 
 // expectNotices takes a part of the text of each.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
@@ -35,7 +36,8 @@ func listSchedules(ui *console.Console, f scheduleFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	printSchedules(ui, found, timers.HostTitle(f.on), compareSchedules(ui, f, found))
+	remarks := addLastSegments(ui, f, found) + compareSchedules(ui, f, found)
+	printSchedules(ui, found, timers.HostTitle(f.on), remarks)
 	return nil
 }
 
@@ -77,7 +79,7 @@ func printSchedules(ui *console.Console, all []timers.Timer, on, remarks string)
 		records = append(records, render.Record{Message: t.Playbook + " on " + subject, Type: "scheduled", Data: t})
 		fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\t%s\n", t.Playbook, cmp.Or(t.Cluster, "(fleet)"), report.TimeOr(t.Last, "-"), cmp.Or(t.Result, "-"), next, t.Unit)
 		if r := t.Recorder; r != nil {
-			fmt.Fprintf(&b, "(recorder)\t%s\t-\t%s\t-\t%s\n", t.Cluster, r.State, r.Unit)
+			fmt.Fprintf(&b, "(recorder)\t%s\t%s\t%s\t-\t%s\n", t.Cluster, report.TimeOr(r.LastSegment, "-"), describeRecorder(*r, time.Now()), r.Unit)
 		}
 	}
 	ui.Result(report.Table(b.String())+remarks, records...)

@@ -33,6 +33,11 @@ type Timer struct {
 type Recorder struct {
 	Unit  string `json:"unit"`
 	State string `json:"state"` // "running", "restarting" or "stopped"
+
+	// LastSegment is the end of the newest segment in the backup destination that lags most. If it is zero,
+	// LastSegmentProblem says why. List sets neither.
+	LastSegment        time.Time `json:"last_segment,omitzero"`
+	LastSegmentProblem string    `json:"last_segment_problem,omitempty"`
 }
 
 // Compare sets Outdated. on is the host that has the timer. It does nothing for a timer of another cluster, or
@@ -128,11 +133,11 @@ func findRecorder(t Timer, units map[string]map[string]string) *Recorder {
 	name := schedule.Recorder{Job: schedule.Job{Playbook: t.Playbook, Cluster: t.Cluster}}.Name()
 	switch state := units[name+".service"]["ActiveState"]; {
 	case state == "active":
-		return &Recorder{name, "running"}
+		return &Recorder{Unit: name, State: "running"}
 	case state == "activating", state == "deactivating":
-		return &Recorder{name, "restarting"}
+		return &Recorder{Unit: name, State: "restarting"}
 	case t.Origin != nil && t.Origin.IsContinuous():
-		return &Recorder{name, "stopped"}
+		return &Recorder{Unit: name, State: "stopped"}
 	}
 	return nil
 }
