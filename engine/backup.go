@@ -16,6 +16,9 @@ type BackupPlace struct {
 	// requires Recipients.
 	KubernetesFiles bool `json:",omitempty"`
 
+	// RecordingWindow is how far back from its newest moment a continuous backup stays restorable; 0 means that Keep decides.
+	RecordingWindow time.Duration `json:",omitempty"`
+
 	Keep   BackupKeep
 	MaxAge time.Duration // `check` warns when the newest good backup is older; 0 means never
 	Range  Range

@@ -41,6 +41,8 @@ func backupFields() []field {
 		{name: "kubernetes_files", ty: cty.Bool, def: "false", doc: "Whether backups also contain what a rebuild of a Kubernetes control plane needs, from each member's host: /etc/kubernetes/pki and the encryption configuration, or the server token of k3s and RKE2. Requires recipients."},
 		{name: "keep", ty: cty.Map(cty.Number), def: fmt.Sprintf("{ hourly = 0, daily = %d, weekly = %d, monthly = %d }", defaultDaily, defaultWeekly, defaultMonthly), doc: "The retention policy: for how many hours, days, weeks and months to keep the newest backup of each. " +
 			"An omitted count has its default. If all counts are 0, no backup is removed."},
+		{name: "recording_window", ty: cty.String, kind: engine.Duration, def: "the time that keep covers, but at least 24h and at most 168h", doc: "How far back a continuous backup can be restored to any moment, counted from the newest recorded moment. " +
+			"Retention keeps the segments and backups of this time in addition to those that keep selects."},
 		{name: "max_age", ty: cty.String, check: checkMaxAge, def: "26h", doc: "etcdplay check warns if the newest good backup is older than this. \"0s\" disables the warning."},
 	}
 }
@@ -78,6 +80,7 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 		p.MaxAge = 0
 		o.setDuration("max_age", &p.MaxAge)
 	}
+	o.setDuration("recording_window", &p.RecordingWindow)
 	if in := findBlock(o.Body, "s3"); in != nil { // readBlock reports a second one
 		p.S3 = r.readS3(in, place)
 	}

@@ -27,6 +27,8 @@ backup "here" {
 backup "nas" {
   host      = "a"
   directory = "/srv/backups"
+
+  recording_window = "36h"
 }
 backup "s3" {
   s3 {
@@ -54,7 +56,7 @@ notify "all" {
 	usual := engine.BackupKeep{Daily: 7, Weekly: 4, Monthly: 12}
 	want := []engine.BackupPlace{
 		{Name: "here", Directory: "/site/backups", Recipients: []string{key}, IdentityFiles: []string{"/home/op/backup.key", "/site/keys/old"}, Keep: engine.BackupKeep{Daily: 30, Weekly: 4}},
-		{Name: "nas", Host: "a", Directory: "/srv/backups", Keep: usual, MaxAge: 26 * time.Hour},
+		{Name: "nas", Host: "a", Directory: "/srv/backups", RecordingWindow: 36 * time.Hour, Keep: usual, MaxAge: 26 * time.Hour},
 		{Name: "s3", Keep: usual, MaxAge: 26 * time.Hour, S3: &engine.S3{
 			Bucket: "etcd-backups", Prefix: "prod", Endpoint: "https://s3.example.net:9000", PathStyle: &no, CAFile: "/site/pki/ca.pem",
 			CredentialsCommand: []string{"/site/keys.sh", "s3"},

@@ -173,6 +173,7 @@ func writeBackup(b *strings.Builder, p engine.BackupPlace) {
 		b.WriteString("kubernetes_files = true\n")
 	}
 	fmt.Fprintf(b, "keep = { hourly = %d, daily = %d, weekly = %d, monthly = %d }\n", p.Keep.Hourly, p.Keep.Daily, p.Keep.Weekly, p.Keep.Monthly)
+	writeDuration(b, "recording_window", p.RecordingWindow)
 	fmt.Fprintf(b, "max_age = %q\n", p.MaxAge)
 	if s := p.S3; s != nil {
 		b.WriteString("\ns3 {\n")

@@ -94,6 +94,7 @@ backup "offsite" {
   max_age        = "50h"
 
   kubernetes_files = true
+  recording_window = "36h"
 
   s3 {
     bucket           = "backups"

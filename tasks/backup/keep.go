@@ -30,6 +30,8 @@ import (
 //   - Those that are damaged, or of a later format, stay: a person has to look at them. So do those of
 //     another cluster with the same name, since the old data may be needed if the new cluster was
 //     made by mistake.
+//
+// A continuous backup may still need some of the result: see spareWindow.
 func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 	if keep == (engine.BackupKeep{}) {
 		return nil

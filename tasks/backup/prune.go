@@ -25,7 +25,8 @@ func Prune() *engine.Type {
 		Doc: "Applies retention: permanently deletes the cluster's old backups from a backup destination. " +
 			"The argument keep of the inventory's backup block sets how many backups are kept. The newest verified backup is always kept. " +
 			"Nothing is deleted unless the backup named in stored exists and is complete, so a failed backup never costs an older one. " +
-			"A backup that is empty or much smaller never displaces a good one. The segments of a continuous backup are deleted with the backup before them. " +
+			"A backup that is empty or much smaller never displaces a good one. " +
+			"Each moment of a continuous backup within recording_window stays restorable; older segments are deleted with the backup before them. " +
 			"Unfinished uploads are deleted after a week. " +
 			"Complete objects without a record, and files that etcdplay did not write, are never deleted.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Adapts: true, Independent: true, Timeout: 10 * time.Minute,
@@ -54,6 +55,8 @@ type pruneState struct {
 	// Leftovers is old empty objects without a record, of runs that were interrupted.
 	Leftovers []string `json:"leftovers"`
 	Segments  int      `json:"segments,omitempty"` // how many of a continuous backup go too
+	// Spared has the names of the backups that are past keep, and stay for the window of a continuous backup.
+	Spared []string `json:"spared,omitempty"`
 }
 
 // expired is a backup to delete.
@@ -86,18 +89,20 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	} else {
 		stored, s.Kept = imagineBackup(a.Stored, OfCluster(all, l.Cluster.ID)), 1
 	}
-	old := slices.Concat(listExpired(all, stored, p.Keep), listHalfDeleted(all, stored, p.Keep))
-	slices.SortFunc(old, compareAge)
-	s.Expired = lists.Map(old, func(b Backup) expired { return expired{b.Name, b.File, b.Taken} })
-	s.Kept += len(all) - len(s.Expired)
+	s.Kept += len(all)
 	if p.Keep == (engine.BackupKeep{}) {
 		return s, nil
 	}
-	segments, err := listExpiredSegments(ctx, l, p, all, s.Expired)
+	listing, err := readListing(ctx, l, p, all)
 	if err != nil {
 		return s, err
 	}
-	s.Segments = len(segments)
+	old := slices.Concat(listExpired(all, stored, p.Keep), listHalfDeleted(all, stored, p.Keep))
+	slices.SortFunc(old, compareAge)
+	old, s.Spared = listing.spareWindow(old)
+	s.Expired = lists.Map(old, func(b Backup) expired { return expired{b.Name, b.File, b.Taken} })
+	s.Kept -= len(old)
+	s.Segments = len(listing.listExpiredFiles(s.Expired, s.Spared))
 	files, err := listFiles(ctx, l, a.Place)
 	s.Leftovers = lists.Map(findLeftovers(files, files, l.Cluster.Name, stored), func(f store.File) string { return f.Name })
 	return s, err
@@ -175,6 +180,7 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 		planned.Summary = fmt.Sprintf("%s: delete %s", a.Place, strings.Join(what, " and "))
 		planned.Action = engine.Action{Do: "delete old backups in", Whom: a.Place}
 	}
+	planned.Summary += describeSpared(s.Spared)
 	planned.Details = lists.Map(s.Expired, expired.detail)
 	for _, name := range s.Leftovers {
 		planned.Details = append(planned.Details, engine.Detail{Name: path.Base(name), Value: "has no record"})
@@ -196,7 +202,7 @@ func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) 
 	}
 	defer w.Close()
 	if s.Segments > 0 {
-		err = removeSegments(ctx, h, p, s.Expired)
+		err = removeSegments(ctx, h, p, s.Expired, s.Spared)
 	}
 	err = errors.Join(err, removeBackups(ctx, h, w, s.Expired))
 	if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {

@@ -3,60 +3,45 @@ package backup
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
-	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
-// listExpiredSegments returns the files in the segments' folder that go when some of a place's backups do.
-func listExpiredSegments(ctx context.Context, l engine.Look, p engine.BackupPlace, all []Backup, old []expired) (files []string, err error) {
+// readListing adds the segments of a place to its backups.
+func readListing(ctx context.Context, l engine.Look, p engine.BackupPlace, all []Backup) (placeListing, error) {
 	names, others, err := listSegmentFolder(ctx, l, p)
-	if err != nil {
-		return nil, err
-	}
-	isOld := func(b Backup) bool {
-		return slices.ContainsFunc(old, func(x expired) bool { return x.Name == b.Name })
-	}
-	kept := slices.DeleteFunc(slices.Clone(all), isOld)
-	for _, n := range segment.ListExpired(names, listBases(kept, p.Name), listBases(lists.Filter(all, isOld), p.Name)) {
-		if mayServeUnreadBackup(n, kept) {
-			continue
-		}
-		if end := segmentFile(n) + endSuffix; slices.Contains(others, end) {
+	return placeListing{place: p, now: time.Now(), backups: all, segments: names, others: others}, err
+}
+
+// listExpiredFiles returns the files in the segments' folder that go when some backups do.
+func (p placeListing) listExpiredFiles(old []expired, spared []string) (files []string) {
+	removed := lists.Map(old, func(x expired) string { return x.Name })
+	for _, n := range p.listExpiredSegments(removed, spared) {
+		if end := segmentFile(n) + endSuffix; slices.Contains(p.others, end) {
 			files = append(files, end)
 		}
 		files = append(files, segmentFile(n))
 	}
-	return files, nil
-}
-
-// mayServeUnreadBackup reports whether the newest backup before a segment, or one during it, is of unknown use. It may
-// be from a later release, or lack only its record. kept is sorted, newest first.
-func mayServeUnreadBackup(n segment.Name, kept []Backup) bool {
-	for _, b := range kept {
-		switch {
-		case b.Taken.After(n.Until):
-		case b.State != Complete:
-			return true
-		case b.Taken.Before(n.From):
-			return false
-		}
-	}
-	return false
+	return files
 }
 
 // removeSegments deletes the segments that go with some backups. It comes before their deletion, after which it would not
 // be known whose the segments were.
-func removeSegments(ctx context.Context, h engine.Hands, p engine.BackupPlace, old []expired) error {
+func removeSegments(ctx context.Context, h engine.Hands, p engine.BackupPlace, old []expired, spared []string) error {
 	all, err := List(ctx, h.Look, []engine.BackupPlace{p}, h.Cluster.Name)
 	if err != nil {
 		return err
 	}
-	files, err := listExpiredSegments(ctx, h.Look, p, all, old)
-	if err != nil || len(files) == 0 {
+	listing, err := readListing(ctx, h.Look, p, all)
+	if err != nil {
 		return err
+	}
+	files := listing.listExpiredFiles(old, spared)
+	if len(files) == 0 {
+		return nil
 	}
 	w, err := store.OpenWriter(ctx, h, locateSegments(p, h.Cluster.Name))
 	if err != nil {

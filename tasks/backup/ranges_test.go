@@ -36,19 +36,19 @@ func putSegmentName(t *testing.T, c engine.Cluster, part int64, span segment.Spa
 	return path
 }
 
-func TestSegmentsExpireWithTheirBackup(t *testing.T) {
+func TestOldSegmentsExpireWithTheirBackup(t *testing.T) {
 	for name, c := range map[string]struct {
 		damagedDay int
 		want       []int // the parts that stay
 	}{
-		"all intact":            {0, []int{4, 5}},
-		"an old one is damaged": {2, []int{2, 3, 4, 5}},
+		"all intact":            {0, []int{4, 5, 6, 7, 8}},
+		"an old one is damaged": {2, []int{2, 3, 4, 5, 6, 7, 8}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, cluster := openPlace(t, engine.BackupKeep{Daily: 2})
 			var stored string
 			paths := map[int]string{}
-			for n := 1; n <= 5; n++ {
+			for n := 1; n <= 8; n++ {
 				paths[n] = putDaySegment(t, cluster, n)
 				if n == 3 && c.damagedDay > 0 {
 					continue // so the damaged backup is the last before that day

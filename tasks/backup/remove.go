@@ -25,7 +25,7 @@ func Remove() *engine.Type {
 	return engine.Define(engine.Spec[removeArgs, removeState, removeResults]{
 		Name: "etcd_backup_remove",
 		Doc: "Permanently deletes backups of the cluster from a backup destination: those listed in names, and those with a cluster ID listed in earlier. " +
-			"If neither is set, it applies the retention of the backup block (keep), counted from the cluster's newest good backup. " +
+			"If neither is set, it applies the retention of the backup block (keep and recording_window), with keep counted from the cluster's newest good backup. " +
 			"That backup is always kept, and is read in full first. " +
 			"Unlike etcd_backup_prune it needs no new backup, so it also works when the destination is full.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
@@ -52,6 +52,8 @@ type removeState struct {
 	Details []engine.Detail `json:"details"` // for the plan
 	// Segments is how many of a continuous backup go too.
 	Segments int `json:"segments,omitempty"`
+	// Spared has the names of the backups that are past keep, and stay for the window of a continuous backup.
+	Spared []string `json:"spared,omitempty"`
 	// Problem says why nothing may be deleted, and Help what to do then.
 	Problem string `json:"problem"`
 	Help    string `json:"help"`
@@ -102,21 +104,31 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeSt
 		}
 		all[slices.IndexFunc(all, func(b Backup) bool { return b.Name == last.Name })].State = Damaged
 	}
+	s.Kept = len(all)
+	if len(old) == 0 {
+		return s, nil
+	}
+	listing, err := readListing(ctx, l, p, all)
+	if err != nil {
+		return s, err
+	}
 	slices.SortFunc(old, compareAge)
+	if a.appliesKeep() {
+		old, s.Spared = listing.spareWindow(old)
+	}
 	for _, b := range old {
 		s.Expired, s.Bytes = append(s.Expired, expired{b.Name, b.File, b.Taken}), s.Bytes+b.Object.Size
 		s.Details = append(s.Details, engine.Detail{Name: b.Name, Value: strings.TrimPrefix(b.describe(), b.Name+" ")})
 	}
-	s.Kept = len(all) - len(old)
-	if len(old) == 0 {
-		return s, nil
-	}
-	segments, err := listExpiredSegments(ctx, l, p, all, s.Expired)
-	if s.Segments = len(segments); s.Segments > 0 {
+	s.Kept -= len(old)
+	s.Segments = len(listing.listExpiredFiles(s.Expired, s.Spared))
+	if s.Segments > 0 {
 		s.Details = append(s.Details, engine.Detail{Name: "segments", Value: fmt.Sprintf("%d of the continuous backup, which no other backup needs", s.Segments)})
 	}
-	return s, err
+	return s, nil
 }
+
+func (a removeArgs) appliesKeep() bool { return len(a.Names)+len(a.Earlier) == 0 }
 
 func isGood(b Backup) bool { return b.Trial != nil && b.SmallerThan == nil }
 
@@ -148,7 +160,7 @@ func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) 
 	byName := "to delete backups anyway, name them: " + advice.Run("prune-backups", "names=NAME,NAME")
 	own := findNewestOf(all, a.ClusterID, now)
 	earlier := lists.Filter(all, func(b Backup) bool { return b.ClusterID != "" && slices.Contains(a.Earlier, b.ClusterID) })
-	byKeep := len(a.Names)+len(a.Earlier) == 0
+	byKeep := a.appliesKeep()
 	switch {
 	case slices.Contains(a.Earlier, a.ClusterID):
 		return nil, a.ClusterID + " is the ID that the cluster has now", advice.Inline("backups") + " shows the ID of each backup"
@@ -189,10 +201,10 @@ func planRemove(p engine.Planning, a removeArgs, s removeState) (engine.Planned,
 	case s.Problem != "": // the guard refuses it
 		return engine.Planned{Needed: true, Summary: a.Place + ": delete backups"}, s.results()
 	case len(s.Expired) == 0:
-		return engine.Planned{Summary: fmt.Sprintf("%s: none of its %d backups is to be deleted", a.Place, s.Kept)}, s.results()
+		return engine.Planned{Summary: fmt.Sprintf("%s: none of its %d backups is to be deleted", a.Place, s.Kept) + describeSpared(s.Spared)}, s.results()
 	}
 	return engine.Planned{
-		Needed: true, Summary: fmt.Sprintf("%s: delete %d of %d backups, %s", a.Place, len(s.Expired), len(s.Expired)+s.Kept, size.Format(s.Bytes)),
+		Needed: true, Summary: fmt.Sprintf("%s: delete %d of %d backups, %s", a.Place, len(s.Expired), len(s.Expired)+s.Kept, size.Format(s.Bytes)) + describeSpared(s.Spared),
 		Action: engine.Action{Do: fmt.Sprintf("delete %d of %d backups in", len(s.Expired), len(s.Expired)+s.Kept), Whom: a.Place}, Details: s.Details,
 	}, s.results()
 }
@@ -215,7 +227,7 @@ func applyRemove(ctx context.Context, h engine.Hands, a removeArgs, s removeStat
 	}
 	defer w.Close()
 	if s.Segments > 0 {
-		err = removeSegments(ctx, h, p, s.Expired)
+		err = removeSegments(ctx, h, p, s.Expired, s.Spared)
 	}
 	return s.results(), errors.Join(err, removeBackups(ctx, h, w, s.Expired))
 }

@@ -119,7 +119,7 @@ func findBases(chain []Name, bases []Base) (own []Base) {
 const baselessFor = 24 * time.Hour
 
 // ListExpired returns the segments that no kept backup needs. A backup needs those up to the next backup of their chain,
-// which may be one that is removed now.
+// which may be one that is removed now. The caller has to spare those of the Window.
 func ListExpired(names []Name, kept, removed []Base) (expired []Name) {
 	for _, chain := range groupChains(names) {
 		bases := findBases(chain, slices.Concat(kept, removed))

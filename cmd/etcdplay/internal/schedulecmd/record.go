@@ -160,7 +160,7 @@ func (r *recorder) end(ctx context.Context) error {
 	if err := (backup.Recording{Look: r.access.lookAtPlaces, Host: r.access.host}).End(ctx); err != nil {
 		return fmt.Errorf("cannot note the end of the recording: %w", err)
 	}
-	r.ui.Notice("recording", "", "The recording of cluster "+r.bound.Program.Cluster.Name+" is noted as ended. Its segments stay until their backups expire.")
+	r.ui.Notice("recording", "", "The recording of cluster "+r.bound.Program.Cluster.Name+" is noted as ended. Its segments stay, and can still be restored.")
 	return nil
 }
 

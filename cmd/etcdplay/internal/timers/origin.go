@@ -131,6 +131,9 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 		if b.KubernetesFiles {
 			text += "kubernetes_files\n"
 		}
+		if b.RecordingWindow != 0 {
+			text += fmt.Sprintln("recording_window", b.RecordingWindow)
+		}
 		if keepsBackups {
 			parts[partPlaces] = append(parts[partPlaces], text)
 		}
