@@ -132,8 +132,8 @@ func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etc
 	return err
 }
 
-// findOldRequests looks for what 3.7.0 to 3.7.3 end with at their start: any request of API 2 after the newest
-// raft snapshot. Until 3.5, each start of a member writes one.
+// findOldRequests looks for a v2 request after the newest raft snapshot, on which etcd 3.7.0 to 3.7.3 fail to start.
+// Until 3.5, each start of a member writes one.
 func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data dataDir) error {
 	hasRequests, err := v2data.HasRequests(ctx, r, v2data.Dirs{Data: data.dir, WAL: data.log})
 	if hasRequests {

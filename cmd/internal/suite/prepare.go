@@ -42,7 +42,8 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 	var tools, dirs []string
 	kills := false
 	for _, c := range cases {
-		if tools = append(tools, c.listTools()...); c.dir != "" {
+		tools = append(tools, c.listTools()...)
+		if c.dir != "" {
 			dirs = append(dirs, c.dir)
 		}
 		kills = kills || slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs"}, c.subject)

@@ -87,7 +87,8 @@ func describeErrors(ds engine.Diagnostics) string {
 	for _, d := range ds {
 		for i, text := range append(strings.Split(cmp.Or(d.Detail, d.Summary), "\n\n"), d.Notes...) {
 			isVerbatim := strings.HasPrefix(text, "  ") // lines to copy
-			if text = prose.OneLine(text); i > 0 && !isVerbatim {
+			text = prose.OneLine(text)
+			if i > 0 && !isVerbatim {
 				text = engine.Capitalize(text)
 			}
 			switch {
