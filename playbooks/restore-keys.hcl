@@ -69,11 +69,18 @@ phase "restore" {
     typed   = "the API servers can decrypt them"
   }
 
+  task "confirm" "hash_mismatch" {
+    when    = task.compare.hash_mismatch != ""
+    message = task.compare.hash_mismatch
+    typed   = "write unverified values"
+  }
+
   task "etcd_keys_restore" "write" {
     comparison              = task.compare.comparison
     overwrite               = task.compare.answer != ""
     allow_other_cluster     = task.compare.other_cluster != ""
     allow_unused_encryption = task.compare.unused_encryption != ""
+    allow_hash_mismatch     = task.compare.hash_mismatch != ""
   }
 }
 

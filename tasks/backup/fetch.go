@@ -54,7 +54,7 @@ type fetchResults struct {
 
 	TestedWith string `play:"tested_with" doc:"The minor version of the etcd that the backup's record shows a test restore of this snapshot with, such as 3.6; empty if it shows none, and with at."`
 
-	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version. With at, also that a time is uncertain, or that another history was passed over."`
+	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version. With at, also that a time is uncertain, that the keys do not have the recorded hash, or that another history was passed over."`
 }
 
 // fetched is a backup whose snapshot is on this machine.
@@ -306,14 +306,31 @@ func IsChoice(text string) bool {
 // and what the operator has to know about the choice. For the name at:MOMENT, b is the backup that the
 // snapshot was built from, but with the Snapshot, TotalKeys, Revision and Taken of that moment.
 func FetchSnapshot(ctx context.Context, l engine.Look, name string) (path string, b Backup, notes []string, err error) {
+	s, err := FetchSource(ctx, l, name)
+	return s.Path, s.Backup, s.Notes, err
+}
+
+// FetchedSource has the results of FetchSnapshot.
+type FetchedSource struct {
+	Path   string
+	Backup Backup
+	Notes  []string
+	// Mismatch is the note for a moment whose keys do not have the recorded hash; else "". Such keys must not be written
+	// to a cluster without the operator's confirmation.
+	Mismatch string
+}
+
+// FetchSource is FetchSnapshot for callers that write the keys to a cluster.
+func FetchSource(ctx context.Context, l engine.Look, name string) (FetchedSource, error) {
 	a := fetchArgs{Name: name, AllowDoubts: true}
 	if at, isMoment := strings.CutPrefix(name, momentPrefix); isMoment {
 		a.Name, a.At = "", at
 	}
 	f, err := observeFetch(ctx, l, a)
-	notes = slices.Concat(f.Doubts, f.Notes)
+	s := FetchedSource{Path: f.Path, Backup: f.asSnapshot(), Notes: slices.Concat(f.Doubts, f.Notes)}
 	if f.Built != nil {
-		notes = append(notes, "built from backup "+f.Name+"; "+f.Built.describeProof())
+		s.Notes = append(s.Notes, "built from backup "+f.Name+"; "+f.Built.describeProof())
+		s.Mismatch = f.Built.Mismatch
 	}
-	return f.Path, f.asSnapshot(), notes, err
+	return s, err
 }

@@ -33,6 +33,8 @@ type built struct {
 	Keys          int64 `json:"keys"`
 	Verified      int64 `json:"verified"` // as in rebuild.Answer
 	UnknownLeases int   `json:"unknown_leases"`
+	// Mismatch is the warning for keys that do not have a recorded hash. It is among the doubts too.
+	Mismatch string `json:"mismatch,omitempty"`
 }
 
 // fetchMoment returns the snapshot that the argument at asks for.
@@ -72,7 +74,7 @@ func (s sources) fetchMoment(ctx context.Context) (f fetched, err error) {
 // buildAgain builds the snapshot of a plan, whose file is gone.
 func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, error) {
 	end := goal{moment: moment{revision: planned.Built.Revision}, lastPart: planned.Built.LastPart}
-	way := route{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end}
+	way := route{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end, allowsMismatch: planned.Built.Mismatch != ""}
 	f, err := s.build(ctx, target{routes: []route{way}})
 	if err != nil {
 		return fetched{}, err
@@ -84,7 +86,7 @@ func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, erro
 	return planned, nil
 }
 
-// build returns the snapshot of the first route that works.
+// build returns the snapshot of the first route that works. One that contradicts a recorded hash is the last resort.
 func (s sources) build(ctx context.Context, t target) (fetched, error) {
 	var failures []error
 	for _, way := range t.routes {
@@ -94,6 +96,10 @@ func (s sources) build(ctx context.Context, t target) (fetched, error) {
 			f.Notes = append(f.Notes, lists.Map(failures, func(err error) string { return "not used: " + oneLine(err) })...)
 			return *f, nil
 		}
+	}
+	if best := findBestMismatch(failures); best != nil {
+		best.way.allowsMismatch = true
+		return s.buildFrom(ctx, best.way, best.base)
 	}
 	lastGood := s.findLastGood(ctx, failures, t.shorter)
 	text := oneLine(errors.Join(failures[:min(len(failures), mostFailuresShown)]...))
@@ -121,7 +127,9 @@ func (s sources) follow(ctx context.Context, way route) (_ *fetched, failures []
 			return &f, failures
 		}
 		failures = append(failures, err)
-		if failed, ok := errors.AsType[*onhost.Error](err); ok && failed.Code == rebuild.CodeOtherHistory {
+		failed, ok := errors.AsType[*onhost.Error](err)
+		isOtherHistory := ok && failed.Code == rebuild.CodeOtherHistory
+		if isOtherHistory || errors.As(err, new(*hashMismatch)) {
 			mismatches++
 		}
 		_, isBroken := errors.AsType[*brokenChain](err) // an earlier backup needs the same segments
@@ -180,7 +188,8 @@ func (s sources) buildFrom(ctx context.Context, way route, base segment.Base) (f
 	f.Notes = slices.Concat(way.notes, f.Notes)
 	f.Doubts = slices.Clone(way.doubts)
 	q := rebuild.Request{Snapshot: f.Path, Records: filepath.Join(scratch, "records"), To: filepath.Join(scratch, "built.db")}
-	if err := s.fetchRecords(ctx, way, &f, q.Records); err != nil {
+	ends, err := s.fetchRecords(ctx, way, &f, q.Records)
+	if err != nil {
 		return fetched{}, err
 	}
 	if err := s.dir.checkSpace(f.Snapshot.Size); err != nil {
@@ -191,6 +200,14 @@ func (s sources) buildFrom(ctx context.Context, way route, base segment.Base) (f
 	var a rebuild.Answer
 	if err := onhost.Here(ctx, rebuild.Verb, q, &a); err != nil {
 		return fetched{}, fmt.Errorf("revision %d cannot be built from backup %s: %w", q.Revision, base.Name, err)
+	}
+	if a.Mismatch != 0 {
+		mismatch := &hashMismatch{way: way, base: base, revision: a.Mismatch, verified: moment{a.Verified, ends[a.Verified]}}
+		if !way.allowsMismatch {
+			return fetched{}, mismatch
+		}
+		f.Built.Mismatch = s.describeMismatch(mismatch)
+		f.Doubts = append(f.Doubts, f.Built.Mismatch)
 	}
 	f.Built.Snapshot = Sum{Size: a.Size, SHA256: a.SHA256}
 	f.Built.Keys, f.Built.Verified, f.Built.UnknownLeases = a.Keys, a.Verified, a.UnknownLeases
@@ -211,10 +228,11 @@ func (s sources) fetchBase(ctx context.Context, base segment.Base, scratch fetch
 }
 
 // fetchRecords writes the records that follow the backup of f to a new file, and adds what it has found to f.
-func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path string) error {
+// It returns the ends of the collector.
+func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path string) (ends map[int64]time.Time, err error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	s.look.Say("loading the segments after revision %d", f.Revision)
 	c := newCollector(way.goal, f.asBase(), file)
@@ -222,12 +240,12 @@ func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path s
 	defer r.close()
 	err = r.read(ctx)
 	if err = cmp.Or(err, file.Close()); err != nil {
-		return fmt.Errorf("backup %s cannot be continued: %w", f.Name, err)
+		return nil, fmt.Errorf("backup %s cannot be continued: %w", f.Name, err)
 	}
 	problems := lists.Map(r.problems, oneLine)
 	if !c.isReached {
 		why := cmp.Or(strings.Join(problems, "; "), fmt.Sprintf("the next segment of chain %s is missing", way.chain.ID))
-		return &brokenChain{edge{c.found, f.Name}, why}
+		return nil, &brokenChain{edge{c.found, f.Name}, why}
 	}
 	for _, problem := range problems {
 		f.Notes = append(f.Notes, "not needed, or read from another copy: "+problem)
@@ -236,7 +254,7 @@ func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path s
 		f.Doubts = append(f.Doubts, doubt)
 	}
 	f.Built = &built{Chain: way.chain, LastPart: r.lastPart, Revision: c.found.revision, Time: c.found.time}
-	return nil
+	return c.ends, nil
 }
 
 // listFacts returns what a built snapshot is made of, how far it is proved, and what it lacks.
@@ -256,6 +274,8 @@ func (f fetched) listFacts() []engine.Detail {
 func (b built) describeProof() string {
 	proof := fmt.Sprintf("the keys have the HashKV that the cluster had at revision %d", b.Verified)
 	switch {
+	case b.Mismatch != "":
+		return "the keys do not have the recorded HashKV"
 	case b.Verified == 0:
 		return "no recorded HashKV could be compared; only the order of revisions and versions was checked"
 	case b.Verified < b.Revision:

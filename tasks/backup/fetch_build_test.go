@@ -37,7 +37,8 @@ type tape struct {
 	look  engine.Look
 	chain string
 	// edit may change the times of a revision before it is recorded.
-	edit func(*segment.Revision)
+	edit   func(*segment.Revision)
+	hashes map[int64]int64 // to record, by the last revision of a part
 }
 
 func newTape(t *testing.T, places ...string) *tape {
@@ -109,6 +110,9 @@ func (p *tape) storeParts(place string, first, last int64) string {
 			times := segment.Revision{Number: revision, NotBefore: arrived.Add(-time.Second).UnixNano(), Arrived: arrived.UnixNano()}
 			p.edit(&times)
 			w.Add(segment.AppendRecord(segment.AppendNumbers(nil, segment.RevisionKind, times), segment.PutKind, encodeRow(revision, "")))
+		}
+		if sum, ok := p.hashes[h.Last]; ok {
+			w.Add(segment.AppendNumbers(nil, segment.HashKind, segment.Hash{Revision: h.Last, Compacted: -1, Sum: sum}))
 		}
 		if number == 3 {
 			w.Add(segment.AppendNumbers(nil, segment.LeaseKind, segment.Lease{ID: 7, TTL: 30}))

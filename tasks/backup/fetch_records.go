@@ -21,16 +21,17 @@ type collector struct {
 	base segment.Base
 	to   io.Writer
 
-	found     moment // the last revision so far that is not after the goal; at first the backup's
-	isReached bool   // no later part can have such a revision
-	ahead     int    // parts that were read since
+	found     moment              // the last revision so far that is not after the goal; at first the backup's
+	ends      map[int64]time.Time // when the last revision of each part arrived. Hashes are recorded for those
+	isReached bool                // no later part can have such a revision
+	ahead     int                 // parts that were read since
 	// unsure has the first and the last revision that arrived after the goal's time, but may have been written before it.
 	unsure      [2]segment.Revision
 	staysUnsure bool // the last revision that was read is such a one
 }
 
 func newCollector(g goal, base segment.Base, to io.Writer) *collector {
-	c := &collector{goal: g, base: base, to: to, found: moment{base.Revision, base.Taken}}
+	c := &collector{goal: g, base: base, to: to, found: moment{base.Revision, base.Taken}, ends: map[int64]time.Time{}}
 	c.isReached = base.Revision >= g.lastPossible()
 	return c
 }
@@ -74,6 +75,7 @@ func (c *collector) take(h segment.Header, compressed []byte) (wantsMore bool, e
 			c.addRevision(r)
 		}
 	}
+	c.ends[c.found.revision] = c.found.time
 	hasTime := c.goal.revision == 0 && isWithin(c.goal.time, h.From, h.Until)
 	isBeyond := h.Last > c.found.revision
 	c.isReached = wasReached || hasTime || isBeyond || h.Last >= c.goal.lastPossible()

@@ -45,6 +45,8 @@ type route struct {
 	bases         []segment.Base // the best first; at least one
 	goal          goal
 	notes, doubts []string
+	// allowsMismatch makes a warning of a recorded hash that differs, which otherwise fails the route.
+	allowsMismatch bool
 }
 
 // goal is where a route ends: at a revision, or at the last revision that had arrived at a time.

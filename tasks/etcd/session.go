@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -91,6 +93,19 @@ func (s *Session) SendTo(ctx context.Context, endpoint string, limit time.Durati
 	ctx, cancel := context.WithTimeout(ctx, limit+s.access.Elections.Longer())
 	defer cancel()
 	return s.access.ReadFrom(ctx, endpoint, func(c *access.Client) error { return rpctypes.Error(send(c.RequestCtx, c.ActiveConnection())) })
+}
+
+// Stream sends one request to a streaming method of the member at an endpoint, and gives each encoded answer to receive
+// while it arrives, so that an answer need not fit into memory. receive must read the answer to its end. Stream uses the
+// token of the last request, never connects a second time, and returns only with an error.
+func (s *Session) Stream(ctx context.Context, endpoint, method string, request proto.Message, receive func(answer io.Reader) error) error {
+	c, err := s.access.OpenClient(ctx, endpoint)
+	if err != nil {
+		return err
+	}
+	ctx = s.AddLogin(ctx, c.ActiveConnection())
+	c.Release()
+	return rpctypes.Error(s.access.Stream(ctx, endpoint, method, request, receive))
 }
 
 // MayAskAuthStatus reports whether no member ran etcd 3.4 when the session began. Such a member crashes at that request.

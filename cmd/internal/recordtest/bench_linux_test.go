@@ -157,12 +157,17 @@ func (c *cluster) readProcessorTime(pids ...int) (sum time.Duration) {
 
 var peakMemory = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
 
-func (c *cluster) checkMemory(r *recorder) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.Process.Pid))
+// readPeakMemory returns the peak RSS of a process in MB.
+func (c *cluster) readPeakMemory(pid int) int {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	c.check(err)
 	kilobytes, err := strconv.Atoi(string(peakMemory.FindSubmatch(text)[1]))
 	c.check(err)
-	megabytes := kilobytes * 1024 / 1e6
+	return kilobytes * 1024 / 1e6
+}
+
+func (c *cluster) checkMemory(r *recorder) {
+	megabytes := c.readPeakMemory(r.Process.Pid)
 	c.t.Logf("the recorder's peak RSS is %d MB", megabytes)
 	if megabytes >= mostMemory {
 		c.t.Errorf("that is not under %d MB", mostMemory)

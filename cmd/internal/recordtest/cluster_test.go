@@ -1,6 +1,7 @@
 package recordtest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,7 +27,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
 )
 
-// cluster is three members of genuine etcd, with the backup destination disk, and a receiver of notifications.
+// cluster is three members, or as many as asked for, of genuine etcd, with the backup destination disk, and a receiver of notifications.
 type cluster struct {
 	t      testing.TB
 	exe    string // etcdplay
@@ -67,7 +68,7 @@ func newCluster(t testing.TB, release string, o sandbox.Options) *cluster {
 
 func (c *cluster) boot(o sandbox.Options) {
 	defer rig.SetUp(c.t)()
-	o.Dir, o.Members, o.Etcd, o.Exe = filepath.Join(c.dir, "box"), 3, c.etcd, c.exe
+	o.Dir, o.Members, o.Etcd, o.Exe = filepath.Join(c.dir, "box"), cmp.Or(o.Members, 3), c.etcd, c.exe
 	box, err := sandbox.Up(c.context(), o)
 	c.check(err)
 	c.t.Cleanup(func() { c.check(box.Down(context.Background(), false)) })
@@ -99,14 +100,18 @@ func (c *cluster) connect() {
 // addStorage adds the encrypted destination s3. The inventory has no private key.
 func (c *cluster) addStorage() *s3test.Server {
 	storage := s3test.New(c.t, s3test.Options{})
-	var err error
-	c.key, err = age.GenerateX25519Identity()
-	c.check(err)
 	c.env = append(c.env, s3test.Env()...)
 	c.folders["s3"] = filepath.Join(storage.Dir, s3test.Bucket, "demo", "segments")
 	c.addToInventory("backup \"s3\" {\n  recipients = [%q]\n  s3 {\n    bucket = %q\n    endpoint = %q\n    region = %q\n  }\n}\n",
-		c.key.Recipient(), s3test.Bucket, storage.URL, s3test.Region)
+		c.newRecipient(), s3test.Bucket, storage.URL, s3test.Region)
 	return storage
+}
+
+func (c *cluster) newRecipient() *age.X25519Recipient {
+	var err error
+	c.key, err = age.GenerateX25519Identity()
+	c.check(err)
+	return c.key.Recipient()
 }
 
 func (c *cluster) addToInventory(format string, args ...any) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,6 +20,26 @@ type history struct {
 	changes map[int64]string // by revision, as describePut and describeDeletion return them
 }
 
+// add takes whole revisions.
+func (h *history) add(events []*clientv3.Event) {
+	lines := map[int64][]string{}
+	for _, e := range events {
+		h.last = e.Kv.ModRevision
+		line := describePut(e.Kv)
+		if e.Type == mvccpb.Event_DELETE {
+			line = describeDeletion(e.Kv.Key)
+		}
+		lines[h.last] = append(lines[h.last], line)
+	}
+	addLines(h.changes, lines)
+}
+
+func addLines(changes map[int64]string, lines map[int64][]string) {
+	for revision, all := range lines {
+		changes[revision] += strings.Join(all, "")
+	}
+}
+
 func describePut(kv *mvccpb.KeyValue) string {
 	return fmt.Sprintf("put %q=%q create %d mod %d version %d lease %x\n", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
@@ -27,6 +48,9 @@ func describeDeletion(key []byte) string { return fmt.Sprintf("delete %q\n", key
 
 // leaseTTL is short, so that expiries are among the changes.
 const leaseTTL = 3
+
+// renewedTTL is that of a lease which must not expire while it is renewed, even on a busy machine.
+const renewedTTL = 15
 
 // startWriter writes until stopWriter is called. A request may fail: the cluster's history says what has counted.
 func (c *cluster) startWriter() {
@@ -92,14 +116,7 @@ func (c *cluster) witness() {
 		}
 		for answer := range c.client.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(h.last+1)) {
 			h.last = max(h.last, answer.CompactRevision) // a restore has compacted there
-			for _, e := range answer.Events {
-				h.last = e.Kv.ModRevision
-				if e.Type == mvccpb.Event_DELETE {
-					h.changes[h.last] += describeDeletion(e.Kv.Key)
-				} else {
-					h.changes[h.last] += describePut(e.Kv)
-				}
-			}
+			h.add(answer.Events)
 			if h.last >= newest {
 				return nil
 			}

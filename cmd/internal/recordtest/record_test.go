@@ -38,6 +38,8 @@ func TestRecording(t *testing.T) {
 		{"two-recorders", sandbox.Options{}, runTwoRecorders},
 		{"restored", sandbox.Options{}, restoreByPlaybook},
 		{"restored-by-hand", sandbox.Options{}, restoreByHand},
+		{"large-revisions", sandbox.Options{Members: 1}, deleteManyKeys},
+		{"corrupt-member", sandbox.Options{}, corruptMember},
 		{"secured", sandbox.Options{TLS: true, Auth: true}, changeCredentials},
 	} {
 		t.Run(scenario.name, func(t *testing.T) {

@@ -129,6 +129,7 @@ func (h history) compare(recorded map[int64]string, after, last int64) string {
 
 func (c *cluster) readChanges(p part, changes map[int64]string) {
 	var revision int64
+	lines := map[int64][]string{}
 	for rest := c.unpack(p); len(rest) > 0; {
 		letter, end := rest[0], 5+binary.BigEndian.Uint32(rest[1:])
 		body := rest[5:end]
@@ -139,15 +140,16 @@ func (c *cluster) readChanges(p part, changes map[int64]string) {
 		case 'P':
 			var kv mvccpb.KeyValue
 			c.check(proto.Unmarshal(body, &kv))
-			changes[revision] += describePut(&kv)
+			lines[revision] = append(lines[revision], describePut(&kv))
 		case 'D':
-			changes[revision] += describeDeletion(body)
+			lines[revision] = append(lines[revision], describeDeletion(body))
 		case 'L':
-			if ttl := binary.BigEndian.Uint64(body[8:]); ttl != leaseTTL {
+			if ttl := binary.BigEndian.Uint64(body[8:]); ttl != leaseTTL && ttl != renewedTTL {
 				c.t.Errorf("a lease has the TTL %d, want %d", ttl, leaseTTL)
 			}
 		}
 	}
+	addLines(changes, lines)
 }
 
 func (c *cluster) unpack(p part) []byte {

@@ -53,6 +53,7 @@ type compareResults struct {
 
 	OtherCluster     string `play:"other_cluster" doc:"A warning if the keys to write are from another cluster; else empty."`
 	UnusedEncryption string `play:"unused_encryption" doc:"A warning if Kubernetes has encrypted values to write with a key that no current value of their resource has; else empty."`
+	HashMismatch     string `play:"hash_mismatch" doc:"A warning if the keys to write are from a recorded moment that does not have the recorded HashKV; else empty."`
 }
 
 // comparison is what a plan has found. Its entries are in the run's file with the name ID.
@@ -62,7 +63,7 @@ type comparison struct {
 	Prefix    string // the argument
 	Source    source
 	// The warnings that need a typed confirmation; see compareResults.
-	OtherCluster, UnusedEncryption string
+	OtherCluster, UnusedEncryption, HashMismatch string
 	tally
 }
 
@@ -138,6 +139,9 @@ func (s *search) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if s.Source.Mismatch != "" && s.wanted > 0 {
+		s.HashMismatch = "The values are not verified: " + s.Source.Mismatch + "."
+	}
 	s.UnusedEncryption, err = describeUnusedEncryption(ctx, s.live, s.kubernetes)
 	return err
 }
@@ -150,7 +154,7 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 	r := compareResults{
 		Comparison: c.ID, Source: c.Source.String(), Revision: c.Source.Revision, Missing: len(c.names[missing]),
 		Differing: len(c.names[differing]), Same: len(c.names[same]), New: len(c.names[added]), Leased: len(c.names[leased]),
-		OtherCluster: c.OtherCluster, UnusedEncryption: c.UnusedEncryption,
+		OtherCluster: c.OtherCluster, UnusedEncryption: c.UnusedEncryption, HashMismatch: c.HashMismatch,
 	}
 	below := keyset.ParsePattern(a.Prefix).String()
 	r.Summary = fmt.Sprintf("%s below %s, from %s", describeWrites(r.Missing, c.wanted-r.Missing), below, r.Source)

@@ -60,6 +60,7 @@ type restoreArgs struct {
 
 	AllowOtherCluster     bool `play:"allow_other_cluster" doc:"Allows a comparison with the warning other_cluster. Ask the operator to confirm it first." default:"false"`
 	AllowUnusedEncryption bool `play:"allow_unused_encryption" doc:"Allows a comparison with the warning unused_encryption. Ask the operator to confirm it first." default:"false"`
+	AllowHashMismatch     bool `play:"allow_hash_mismatch" doc:"Allows a comparison with the warning hash_mismatch. Ask the operator to confirm it first." default:"false"`
 }
 
 // progress counts the wanted entries that are done, from the first.
@@ -139,6 +140,8 @@ func (a restoreArgs) checkWarnings(l engine.Look) error {
 		return errors.New(c.OtherCluster + " To write its keys, this task needs allow_other_cluster = true")
 	case c.UnusedEncryption != "" && !a.AllowUnusedEncryption:
 		return errors.New(c.UnusedEncryption + " Then this task needs allow_unused_encryption = true")
+	case c.HashMismatch != "" && !a.AllowHashMismatch:
+		return errors.New(c.HashMismatch + " To write them, this task needs allow_hash_mismatch = true")
 	}
 	return nil
 }

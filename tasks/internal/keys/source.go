@@ -26,6 +26,7 @@ type source struct {
 	Revision int64
 	Why      string // it was chosen; "" if the operator has named it
 	Notes    []string
+	Mismatch string // as in keysource.Source
 
 	// Untouched is set if the source has only deleted keys. A key that was created up to that revision, and that the
 	// source lacks, is as it was.
@@ -40,7 +41,7 @@ func (s source) String() string {
 }
 
 func describeSource(from *keysource.Source) source {
-	s := source{Text: from.Title, From: from.Name.String(), Revision: from.Revision, Notes: from.Notes}
+	s := source{Text: from.Title, From: from.Name.String(), Revision: from.Revision, Notes: from.Notes, Mismatch: from.Mismatch}
 	switch from.Name.Kind {
 	case keysource.Live:
 		s.From = fmt.Sprint(from.Revision)

@@ -34,17 +34,19 @@ func (s *Source) openBackup(ctx context.Context) error {
 	}
 	defer os.RemoveAll(dir) // the open file stays readable
 	l.StateDir = dir
-	file, b, notes, err := backup.FetchSnapshot(ctx, l, s.Name.Text)
+	fetched, err := backup.FetchSource(ctx, l, s.Name.Text)
 	if err != nil {
 		return err
 	}
-	s.Name.Text, s.Backup, s.Notes = b.Name, &b, notes
+	b := fetched.Backup
+	s.Name.Text, s.Backup = b.Name, &b
+	s.Notes, s.Mismatch = fetched.Notes, fetched.Mismatch
 	title := fmt.Sprintf("backup %s, taken %s", b.Name, b.Taken.UTC().Format(time.RFC3339))
 	if s.Name.Kind == Recorded {
 		s.Name.Text = SpellMoment(fmt.Sprint(b.Revision))
 		title = "the continuous backup, recorded " + b.Taken.UTC().Format(time.RFC3339)
 	}
-	f, err := os.Open(file)
+	f, err := os.Open(fetched.Path)
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ type Source struct {
 	Title    string // for a sentence, such as: revision 7 of backup NAME, taken 2026-12-24T02:15:00Z
 	Revision int64  // of the state; for deletions, the one before the first
 	Notes    []string
+	Mismatch string // the note that a moment does not have the recorded hash; "" if there is none
 
 	Backup  *backup.Backup // for a moment, the one that it was built from; nil for another Kind
 	Members []Member       // of the cluster that has written a file

@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 
@@ -17,7 +16,6 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -71,7 +69,11 @@ func (s *survey) writeDatabase(ctx context.Context, path string) (a Answer, err 
 	if s.hasRaise {
 		a.Keys--
 	}
-	if a.Verified, err = s.writeRows(ctx, db); err != nil {
+	last := newHashers(s.hashes[max(len(s.hashes)-1, 0):])
+	if err := s.writeRows(ctx, db, last); err != nil {
+		return a, err
+	}
+	if err := s.compareHashes(ctx, last, &a); err != nil {
 		return a, err
 	}
 	if err := s.copyOtherBuckets(db); err != nil {
@@ -128,71 +130,30 @@ func (w *rowWriter) add(r row) error {
 	return w.bucket.Put(r.name, w.values[len(w.values)-len(r.value):])
 }
 
-// writeRows also computes the recorded hash, and returns its revision if that could be compared.
-func (s *survey) writeRows(ctx context.Context, db *bbolt.DB) (verified int64, err error) {
+// writeRows also gives the rows to some hashers, which saves a reading.
+func (s *survey) writeRows(ctx context.Context, db *bbolt.DB, hashes hashers) error {
 	w := rowWriter{db: db, values: make([]byte, 0, 2*transactionBytes)}
 	if err := w.begin(); err != nil {
-		return 0, err
+		return err
 	}
 	defer func() {
 		if w.tx != nil {
 			_ = w.tx.Rollback() // after a commit, it does nothing
 		}
 	}()
-	hash, index := newHasher(s.hash), 0
-	err = s.read(ctx, func(r row) error {
-		hash.add(r, s.replaced[index])
+	index := 0
+	err := s.read(ctx, func(r row) error {
+		hashes.add(r, s.replaced[index])
 		isKept := s.isKept(r, index)
 		if index++; !isKept {
 			return nil
 		}
 		return w.add(r)
-	}, func(segment.Record) error { return nil })
+	}, skipRecord)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	if verified, err = hash.compare(); err != nil {
-		return 0, err
-	}
-	return verified, w.tx.Commit()
-}
-
-// hasher computes what etcd's HashKV does: a CRC-32C of the name of the bucket, the rows after the last compaction up to a
-// revision, and the older rows that are still current at that revision.
-type hasher struct {
-	recorded segment.Hash
-	table    *crc32.Table
-	sum      uint32
-	hasKeys  bool
-}
-
-func newHasher(recorded segment.Hash) *hasher {
-	table := crc32.MakeTable(crc32.Castagnoli)
-	return &hasher{recorded: recorded, table: table, sum: crc32.Checksum(keyBucket, table)}
-}
-
-func (h *hasher) add(r row, replaced int64) {
-	if r.revision() > h.recorded.Revision {
-		return
-	}
-	isCurrent := replaced > h.recorded.Revision
-	h.hasKeys = h.hasKeys || isCurrent
-	if isCurrent || r.revision() > h.recorded.Compacted {
-		h.sum = crc32.Update(crc32.Update(h.sum, h.table, r.name), h.table, r.value)
-	}
-}
-
-func (h *hasher) compare() (verified int64, err error) {
-	switch {
-	case h.recorded.Revision == 0:
-		return 0, nil
-	case int64(h.sum) == h.recorded.Sum:
-		return h.recorded.Revision, nil
-	case !h.hasKeys: // etcd then hashes whatever rows its compaction has left so far
-		return 0, nil
-	}
-	return 0, refuse(CodeOtherHistory, "at revision %d, the backup and its segments have the HashKV %x, but the cluster had %x",
-		h.recorded.Revision, h.sum, h.recorded.Sum)
+	return w.tx.Commit()
 }
 
 // copyOtherBuckets copies users, leases and all else from the backup. Each bucket has a transaction of its own, because

@@ -44,7 +44,6 @@ func TestBuildRefuses(t *testing.T) {
 	put := func(created, revision, version int64) []byte {
 		return recordEvent(revision, segment.PutKind, encodePut("a", nil, created, revision, version))
 	}
-	hash := segment.AppendNumbers(nil, segment.HashKind, segment.Hash{Revision: 3, Compacted: -1, Sum: 1})
 	for name, c := range map[string]struct {
 		records    [][]byte
 		code, text string
@@ -53,7 +52,6 @@ func TestBuildRefuses(t *testing.T) {
 		"a skipped version":  {[][]byte{put(2, 3, 2), put(2, 4, 4)}, CodeOtherHistory, "change of a at revision 4"},
 		"a second creation":  {[][]byte{put(3, 3, 1), put(3, 4, 2)}, CodeOtherHistory, "change of a at revision 3"},
 		"deleting nothing":   {[][]byte{put(2, 3, 2), recordEvent(4, segment.DeletionKind, []byte("b"))}, CodeOtherHistory, "change of b"},
-		"another hash":       {[][]byte{put(2, 3, 2), hash, put(2, 4, 3)}, CodeOtherHistory, "HashKV"},
 		"a skipped revision": {[][]byte{put(2, 4, 2)}, CodeRecords, "from revision 2 to 4"},
 		"an early end":       {[][]byte{put(2, 3, 2)}, CodeRecords, "end at revision 3"},
 		"half a record":      {[][]byte{put(2, 3, 2), put(2, 4, 3)[:40]}, CodeRecords, "cannot be read"},

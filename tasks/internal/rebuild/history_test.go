@@ -194,8 +194,8 @@ func (h *history) build(revision int64) (path string, a Answer) {
 	q := Request{Snapshot: h.backups[base], Records: filepath.Join(dir, "records"), Revision: revision, To: filepath.Join(dir, "built.db")}
 	must(h, os.WriteFile(q.Records, records, 0o600))
 	a, err := Build(h.Context(), "", q)
-	if err != nil {
-		h.Fatalf("revision %d from the backup of revision %d: %v", revision, base, err)
+	if err != nil || a.Mismatch != 0 {
+		h.Fatalf("revision %d from the backup of revision %d: %+v, %v", revision, base, a, err)
 	}
 	// The recorder asks for few hashes. A second build gets that of this very revision, and must write the same bytes.
 	then, w := h.states[revision], segment.NewWriter()

@@ -35,6 +35,9 @@ type Answer struct {
 	Compacted int64 // the revision up to which its history is compacted, as the cluster's was; zero if it is not
 	// Verified is the last revision at which the keys had the HashKV that the cluster reported; zero if no recorded hash
 	// could be compared. The later revisions are consecutive, and so are the versions of each key.
-	Verified      int64
+	Verified int64
+	// Mismatch is the first revision after Verified at which the keys do not have the recorded HashKV; zero if there is
+	// none. The caller must not use such a snapshot without the operator's consent.
+	Mismatch      int64
 	UnknownLeases int // how many leases got UnknownTTL
 }

@@ -22,7 +22,7 @@ type survey struct {
 
 	ttls       map[int64]int64 // by the ID of the lease
 	compaction int64           // the last one up to the wanted revision
-	hash       segment.Hash    // the last one that can be compared; zero if there is none
+	hashes     []segment.Hash  // that can be compared, sorted by revision
 }
 
 const never = math.MaxInt64
@@ -93,8 +93,9 @@ func (s *survey) addRecord(r segment.Record) (err error) {
 		var h segment.Hash
 		h, err = segment.Decode[segment.Hash](r)
 		backupHasItsRows := max(h.Compacted, 0) >= s.compacted && h.Revision >= s.compacted
-		if backupHasItsRows && h.Revision <= s.wanted && h.Revision > s.hash.Revision {
-			s.hash = h
+		isLater := len(s.hashes) == 0 || h.Revision > s.hashes[len(s.hashes)-1].Revision
+		if backupHasItsRows && h.Revision <= s.wanted && isLater {
+			s.hashes = append(s.hashes, h)
 		}
 	}
 	if err != nil {

@@ -30,6 +30,9 @@ func (b breach) Error() string { return b.cause.Describe() + ": " + b.detail }
 
 // connectAndFollow records from one member, as long as that works. It calls onRecording whenever it has proved that it does.
 func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) error {
+	if !engine.Sleep(ctx, r.obstacle.pause(r.Pace.Probe)) {
+		return ctx.Err()
+	}
 	l, release, err := r.Look(ctx)
 	if err != nil {
 		return err
@@ -129,6 +132,6 @@ func (r *recorder) beginChain(clusterID string, now probe) error {
 		r.report(Problem, "the recording has a gap after revision %d of %s, because %v. It continues at revision %d, with a new backup",
 			before.Last, before.Seen.Format(time.RFC3339), r.breach, now.revision)
 	}
-	r.breach = nil
+	r.breach, r.obstacle = nil, obstacle{}
 	return nil
 }

@@ -10,23 +10,23 @@ import (
 	"sync"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
 // mostPartBytes is the compressed size at which a part is stored before its time.
 const mostPartBytes = 2 << 20
 
-// stallPatience is how many probes in a row may find the watch behind without any progress.
-const stallPatience = 4
-
 // following records one watch. Only the goroutine of run touches its fields. The others send it what they have read.
 type following struct {
 	*recorder
 	member      member
+	survey      *etcd.Session // the newest
+	watch       *watch
 	onRecording func()
 
 	stored position // as the spool has it
@@ -40,6 +40,7 @@ type following struct {
 	isProven bool    // the revision stored.Last has come again, with the same events
 	probes   []probe // that have seen a revision which has not arrived
 	stalled  int     // how many of them came without progress
+	events   int64   // of the watch, at the last probe
 	// The first and the last revision of the part that the member has read from its database for the watch, and not sent as
 	// they were written; zero if there is none.
 	firstLate, lastLate int64
@@ -52,7 +53,7 @@ type following struct {
 // follow returns why it cannot go on. What has arrived by then is stored.
 func (r *recorder) follow(ctx context.Context, l engine.Look, m member, now probe, onRecording func()) error {
 	f := &following{
-		recorder: r, member: m, onRecording: onRecording, stored: r.spool.read(), part: segment.NewWriter(),
+		recorder: r, member: m, survey: m.session, onRecording: onRecording, stored: r.spool.read(), part: segment.NewWriter(),
 		resumed: now, results: make(chan func() error),
 	}
 	f.next = f.stored
@@ -61,21 +62,35 @@ func (r *recorder) follow(ctx context.Context, l engine.Look, m member, now prob
 		f.moveClock(began)
 	}
 	watching, stop := context.WithCancel(ctx)
-	f.tasks.Go(func() { f.watch(watching) })
+	f.startWatch(watching)
 	f.tasks.Go(func() { f.probeRegularly(watching) })
 	f.tasks.Go(func() { f.watchUsers(watching, l) })
 	f.tasks.Go(func() { f.readLeases(watching) })
 	err := f.run(watching)
 	stop()
 	f.tasks.Wait()
-	if errors.Is(err, rpctypes.ErrCompacted) {
-		err = breach{segment.Compacted, "the watch was overtaken"}
-	}
+	f.noteInterruptedHash()
+	err = f.judgeEnd(ctx, err)
 	if errors.Is(err, errUnsealed) || !f.hasRecords {
 		return err
 	}
 	return errors.Join(f.seal(context.WithoutCancel(ctx)), err)
 }
+
+// judgeEnd returns a breach if the error of a watch means that its chain cannot go on, and else that error.
+func (f *following) judgeEnd(ctx context.Context, err error) error {
+	wasWaiting := f.watch.isCreated.Load() && len(f.probes) > 0
+	switch {
+	case errors.Is(err, rpctypes.ErrCompacted):
+		return breach{segment.Compacted, "the watch was overtaken"}
+	case !wasWaiting, errors.As(err, new(breach)), errors.Is(err, errMoved):
+		return err
+	}
+	return f.obstacle.note(f.next.Last+1, err, errors.Is(err, errWatch) && f.member.isServing(ctx))
+}
+
+// errWatch is in an error of the watch itself, unlike one of a probe or of the recorder's disk.
+var errWatch = errors.New("the watch has failed")
 
 // errUnsealed is in the error of a part that was given up. The next watch reads its revisions again, if it can.
 var errUnsealed = errors.New("the part was not stored")
@@ -112,37 +127,40 @@ func (f *following) hand(ctx context.Context, apply func() error) bool {
 
 func (f *following) fail(ctx context.Context, err error) { f.hand(ctx, func() error { return err }) }
 
-func (f *following) watch(ctx context.Context) {
-	var parts assembler
-	f.fail(ctx, f.member.watch(ctx, f.spool.read().Last, func(answer *pb.WatchResponse) error {
-		whole, err := parts.add(answer)
-		if len(whole) > 0 && !f.hand(ctx, func() error { return f.addRevisions(whole) }) {
-			return ctx.Err()
-		}
-		return err
-	}))
+func (f *following) startWatch(ctx context.Context) {
+	f.watch = &watch{member: f.member, from: f.stored.Last, isFragmented: f.obstacle.needsFragments}
+	mayBeginAtObstacle := f.stored.Cause == segment.Unrecordable && f.stored.Events == (fingerprint{})
+	if mayBeginAtObstacle { // the chain has no revision yet, so there is nothing to compare
+		f.watch.from++
+		f.isProven = true
+	}
+	f.watch.take = func(r *revision) error {
+		f.hand(ctx, func() error { return f.takeRevision(r) })
+		return ctx.Err()
+	}
+	f.tasks.Go(func() { f.fail(ctx, engine.Tag(f.watch.run(ctx), errWatch)) })
 }
 
-func (f *following) addRevisions(whole []revision) error {
-	for _, r := range whole {
-		if !f.isProven {
-			if err := f.proveHistory(r); err != nil {
-				return err
-			}
+func (f *following) takeRevision(r *revision) error {
+	if !f.isProven {
+		if err := f.proveHistory(r); err != nil {
+			return err
 		}
-		switch {
-		case r.number <= f.next.Last: // older releases of etcd may send a revision twice
-		case r.number > f.next.Last+1:
-			return breach{segment.Compacted, fmt.Sprintf("the watch went from revision %d to %d", f.next.Last, r.number)}
-		default:
-			f.addRevision(r)
-		}
+	}
+	switch {
+	case r.number <= f.next.Last: // older releases of etcd may send a revision twice
+	case r.number > f.next.Last+1:
+		return breach{segment.Compacted, fmt.Sprintf("the watch went from revision %d to %d", f.next.Last, r.number)}
+	case r.isTooLarge:
+		return breach{segment.Unrecordable, fmt.Sprintf("revision %d is larger than %s even when compressed", r.number, size.Format(mostRevisionBytes))}
+	default:
+		f.addRevision(r)
 	}
 	return nil
 }
 
 // proveHistory compares the first revision of a watch with the last one that is recorded.
-func (f *following) proveHistory(first revision) error {
+func (f *following) proveHistory(first *revision) error {
 	recorded, again := f.stored.Events, fingerprint{}
 	if first.number == f.stored.Last {
 		again = first.fingerprint()
@@ -160,11 +178,12 @@ func (f *following) proveHistory(first revision) error {
 	return nil
 }
 
-func (f *following) addRevision(r revision) {
+func (f *following) addRevision(r *revision) {
 	arrived := f.clock.now()
 	times := segment.Revision{Number: r.number, NotBefore: f.next.Seen.UnixNano(), Arrived: arrived.UnixNano()}
 	f.part.Add(segment.AppendNumbers(nil, segment.RevisionKind, times))
-	f.part.Add(r.records)
+	r.moveTo(f.part)
+	f.obstacle = obstacle{}
 	isBehind := len(f.probes) > 1 // it has not reached a revision that the cluster had a whole pause ago
 	if isBehind || r.number <= f.resumed.revision {
 		f.firstLate, f.lastLate = cmp.Or(f.firstLate, r.number), r.number

@@ -8,22 +8,20 @@ import (
 
 func TestProveHistory(t *testing.T) {
 	// Each letter is an event: a small one writes that key, and a capital one deletes it.
-	makeRevision := func(number int64, events string) (r revision) {
+	makeRevision := func(number int64, events string) *revision {
+		r := newRevision(number)
 		for _, letter := range []byte(events) {
 			e := &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: []byte{letter}}}
 			if letter < 'a' {
 				e.Type = mvccpb.Event_DELETE
 			}
-			if err := r.add(e); err != nil {
-				t.Fatal(err)
-			}
+			r.add(encode(t, e))
 		}
-		r.number = number
 		return r
 	}
 	for name, c := range map[string]struct {
 		recorded string // at revision 5
-		first    revision
+		first    *revision
 		oldest   int64
 		isSame   bool
 	}{

@@ -5,14 +5,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sort"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
@@ -25,7 +23,6 @@ const (
 	// requestTimeout is short, because another member can take over.
 	requestTimeout = 3 * time.Second
 	hashTimeout    = 5 * time.Minute
-	noTimeout      = math.MaxInt64 / 2
 )
 
 // member is the member that is watched. Its methods may be called by several goroutines.
@@ -36,13 +33,21 @@ type member struct {
 
 // chooseMember prefers a follower, so that the watch costs the leader nothing, and not the member that has just failed.
 func chooseMember(s *etcd.Session, avoided string) (member, error) {
-	usable := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m world.Member) bool {
-		return m.Health != world.Healthy || m.Learner || m.Endpoint == ""
-	})
+	usable := rankMembers(s, avoided)
 	if len(usable) == 0 {
 		return member{}, errors.New("no member is healthy")
 	}
-	rank := func(m world.Member) int {
+	return usable[0], nil
+}
+
+// rankMembers returns the healthy voters: the followers, then the leader, and then the one with the ID avoided.
+func rankMembers(s *etcd.Session, avoided string) (usable []member) {
+	for _, m := range s.Cluster.Members {
+		if m.Health == world.Healthy && !m.Learner && m.Endpoint != "" {
+			usable = append(usable, member{m, s})
+		}
+	}
+	rank := func(m member) int {
 		switch m.ID {
 		case avoided:
 			return 2
@@ -51,7 +56,8 @@ func chooseMember(s *etcd.Session, avoided string) (member, error) {
 		}
 		return 0
 	}
-	return member{slices.MinFunc(usable, func(a, b world.Member) int { return rank(a) - rank(b) }), s}, nil
+	slices.SortStableFunc(usable, func(a, b member) int { return rank(a) - rank(b) })
+	return usable
 }
 
 func (m member) send(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
@@ -75,6 +81,12 @@ func (m member) readRevision(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	return header.Revision, m.checkCluster(header)
+}
+
+// isServing reports whether the member answers a linearizable read.
+func (m member) isServing(ctx context.Context) bool {
+	_, err := m.readRevision(ctx)
+	return err == nil
 }
 
 // checkCluster refuses the answer of another cluster, which a connection gets if it was opened again after a restore.
@@ -111,44 +123,6 @@ func (m member) findOldest(ctx context.Context, known, newest int64) (oldest int
 }
 
 var errCompactedAhead = errors.New("the cluster was compacted while its revisions were read")
-
-// watch gives the answers of a watch on all keys to receive, until that or the watch fails. It reads from the stream
-// itself, because the client would buffer without a limit.
-func (m member) watch(ctx context.Context, from int64, receive func(*pb.WatchResponse) error) (err error) {
-	failure := m.send(ctx, noTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
-		err = m.watchOn(ctx, cc, from, receive)
-		return nil // an error could have the watch sent again, on a new connection and without the checks of a resume
-	})
-	return errors.Join(failure, rpctypes.Error(err))
-}
-
-func (m member) watchOn(ctx context.Context, cc *grpc.ClientConn, from int64, receive func(*pb.WatchResponse) error) error {
-	// A member that is cut off from the others would otherwise send nothing, and no error.
-	ctx = clientv3.WithRequireLeader(m.session.AddLogin(ctx, cc))
-	stream, err := pb.NewWatchClient(cc).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
-	if err != nil {
-		return err
-	}
-	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, Fragment: true}
-	_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: all}}) // Recv reports why a stream has failed
-	for {
-		answer, err := stream.Recv()
-		switch {
-		case err != nil:
-			return err
-		case answer.CompactRevision != 0:
-			return rpctypes.ErrGRPCCompacted
-		case answer.Canceled:
-			return fmt.Errorf("etcd cancelled the watch on all keys (%s). The inventory's etcd user needs the role root", answer.CancelReason)
-		}
-		if err := m.checkCluster(answer.Header); err != nil {
-			return err
-		}
-		if err := receive(answer); err != nil {
-			return err
-		}
-	}
-}
 
 // mayDropDeletions reports whether the member's etcd has the bugs etcd#18089 or etcd#19179.
 func (m member) mayDropDeletions() bool {

@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
-// This file reads what a watch does not carry: times, compactions, the TTLs of leases, hashes, users and members.
+// This file reads what a watch does not carry: times, compactions, the TTLs of leases, users and members.
 
 // probe is what the cluster had at one moment. Any later revision was written after that moment.
 type probe struct {
@@ -23,18 +25,40 @@ type probe struct {
 
 func (f *following) probeRegularly(ctx context.Context) {
 	for last := f.resumed; engine.Sleep(ctx, f.Pace.Probe); {
-		p := probe{at: time.Now(), since: last.revision}
-		var err error
-		if p.revision, err = f.member.readRevision(ctx); err == nil {
-			p.oldest, err = f.member.findOldest(ctx, last.oldest, p.revision)
-		}
-		if err != nil && !errors.Is(err, errCompactedAhead) {
+		p, err := f.readProbe(ctx, last)
+		switch {
+		case err == nil, errors.Is(err, errCompactedAhead):
+			last = p
+			f.hand(ctx, func() error { return f.noteProbe(p) })
+		case time.Since(p.at) < requestTimeout, !f.isClusterBusy(ctx, last):
 			f.fail(ctx, err)
 			return
 		}
-		last = p
-		f.hand(ctx, func() error { return f.noteProbe(p) })
 	}
+}
+
+func (f *following) readProbe(ctx context.Context, last probe) (p probe, err error) {
+	p = probe{at: time.Now(), since: last.revision}
+	p.revision, err = f.member.readRevision(ctx)
+	switch {
+	case err != nil:
+		return p, err
+	case p.revision < last.revision: // the watch has its own connection, which may not have noticed a restore
+		return p, fmt.Errorf("its revision went back from %d to %d", last.revision, p.revision)
+	}
+	p.oldest, err = f.member.findOldest(ctx, last.oldest, p.revision)
+	return p, err
+}
+
+// isClusterBusy reports whether the watch is kept although a probe has timed out. While the members apply a large
+// deletion, none of them answers. Afterwards the watch gets it from memory, and a new one would need the database.
+func (f *following) isClusterBusy(ctx context.Context, last probe) bool {
+	if time.Since(last.at) > f.Pace.Patience/2 {
+		return false
+	}
+	others := lists.Filter(rankMembers(f.member.session, ""), func(m member) bool { return m.ID != f.member.ID })
+	serving := lists.MapParallel(others, func(m member) bool { return m.isServing(ctx) })
+	return !slices.Contains(serving, true)
 }
 
 // noteProbe ends a watch that lags or hangs. The next connection decides whether the chain can go on.
@@ -43,20 +67,26 @@ func (f *following) noteProbe(p probe) error {
 	if !f.awaitsProof() {
 		f.settleProbes()
 	}
+	if events := f.watch.events.Load(); events > f.events {
+		f.events, f.stalled = events, 0
+	}
 	if len(f.probes) == 0 {
-		f.stalled = 0
+		f.stalled, f.obstacle = 0, obstacle{}
+		if f.watch.isFragmented { // it has caught up, and must not meet a large deletion
+			return errMoved
+		}
 		return nil
 	}
 	f.stalled++
 	switch {
 	case p.revision-f.next.Last > mostBehind:
 		return fmt.Errorf("the watch is at revision %d, and the cluster at %d", f.next.Last, p.revision)
-	case f.stalled <= stallPatience || time.Since(f.probes[0].at) < requestTimeout:
+	case f.stalled <= f.obstacle.patience() || time.Since(f.probes[0].at) < requestTimeout:
 		return nil
-	case f.awaitsProof() && f.resumed.oldest == f.stored.Last:
+	case f.awaitsProof() && f.resumed.oldest == f.stored.Last && p.revision == f.stored.Last:
 		return breach{segment.OtherHistory, fmt.Sprintf("revision %d has no changes any more", f.stored.Last)}
 	}
-	return fmt.Errorf("the watch has sent nothing after revision %d, and the cluster is at %d", f.next.Last, p.revision)
+	return engine.Tag(fmt.Errorf("the watch has sent nothing after revision %d, and the cluster is at %d", f.next.Last, p.revision), errWatch)
 }
 
 // mostLeases is how many leases wait for a question, and how many are remembered as asked.
@@ -122,39 +152,6 @@ func (f *following) recordLease(ctx context.Context, id int64) bool {
 	})
 }
 
-// hashing is the state of the last hash of a watch.
-type hashing struct {
-	revision  int64
-	isRunning bool
-}
-
-// A hash makes the member read all keys. So the pause after it is a thousand times as long as it took, within these limits.
-const (
-	hashPauseFactor  = 1000
-	longestHashPause = time.Hour
-)
-
-// startHash asks for the hash of the last stored revision, if one is due.
-func (f *following) startHash(ctx context.Context) {
-	revision := f.stored.Last
-	if f.hashing.isRunning || revision == f.hashing.revision || time.Now().Before(f.nextHash) {
-		return
-	}
-	f.hashing.isRunning = true
-	f.tasks.Go(func() {
-		began := time.Now()
-		hash, err := f.member.readHash(ctx, revision)
-		pause := min(hashPauseFactor*time.Since(began), longestHashPause)
-		f.hand(ctx, func() error {
-			f.hashing, f.nextHash = hashing{revision: revision}, time.Now().Add(pause)
-			if err == nil { // else it was compacted, or the member has failed, which a probe notices
-				f.part.Add(segment.AppendNumbers(nil, segment.HashKind, hash))
-			}
-			return nil
-		})
-	})
-}
-
 // watchUsers has a backup taken when users or roles change. Its survey also shows changes of the members.
 func (f *following) watchUsers(ctx context.Context, l engine.Look) {
 	for current := f.member; ; {
@@ -185,7 +182,7 @@ func (f *following) noteUsers(users string) error {
 
 // noteMembers moves the watch away from a member that has become the leader.
 func (f *following) noteMembers(s *etcd.Session) error {
-	f.endpoints, f.avoided = listEndpoints(s), ""
+	f.survey, f.endpoints, f.avoided = s, listEndpoints(s), ""
 	better, err := chooseMember(s, "")
 	if err == nil && s.Cluster.Leader == f.member.ID && better.ID != f.member.ID {
 		return errMoved

@@ -104,7 +104,9 @@ type recorder struct {
 	avoided   string    // the ID of the member whose watch has failed last
 	nextHash  time.Time
 	leases    leases
-	breach    *breach // why the next connection has to begin a new chain; nil if nothing is known
+	obstacle  obstacle // zero while revisions arrive
+	dissent   string   // the members whose hash was reported as wrong last
+	breach    *breach  // why the next connection has to begin a new chain; nil if nothing is known
 }
 
 // Run records until ctx ends, and then stores what it has. It returns an error only if it cannot begin.

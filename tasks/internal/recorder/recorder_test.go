@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -31,7 +29,7 @@ func TestRecordsEverything(t *testing.T) {
 		t.Errorf("a second recorder: got %v, want %v", err, ErrBusy)
 	}
 
-	// What is written while it is stopped comes in fragments.
+	// What is written while it is stopped comes in one large answer.
 	r.stop()
 	for i := range 6 {
 		r.must(r.client.Put(ctx, fmt.Sprint("large/", i), strings.Repeat("x", 1<<20)))
@@ -81,7 +79,7 @@ func TestCompactionWhileStopped(t *testing.T) {
 // TestOtherHistory gives the recorder the position of a history with the same ID and revisions, as after a restore by hand.
 func TestOtherHistory(t *testing.T) {
 	for name, change := range map[string]func(*position){
-		"other events":     func(p *position) { p.Events = revision{records: []byte("other")}.fingerprint() },
+		"other events":     func(p *position) { p.Events = fingerprint{All: "other"} },
 		"a lower revision": func(p *position) { p.Last += 100 },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -185,31 +183,9 @@ func TestClockJumps(t *testing.T) {
 	r.expectHistory()
 }
 
-func TestAssemblerWaitsForTheLastFragment(t *testing.T) {
-	answer := func(isFragment bool, revisions ...int64) *pb.WatchResponse {
-		a := &pb.WatchResponse{Fragment: isFragment}
-		for _, n := range revisions {
-			a.Events = append(a.Events, &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: []byte("k"), ModRevision: n}})
-		}
-		return a
-	}
-	var parts assembler
-	var got []string
-	for _, a := range []*pb.WatchResponse{answer(true, 2, 3), answer(true, 3), answer(false), answer(false, 3, 4)} {
-		whole, _ := parts.add(a)
-		for _, r := range whole {
-			got = append(got, fmt.Sprint(r.number, "x", len(r.puts)))
-		}
-		got = append(got, "|")
-	}
-	if got, want := strings.Join(got, " "), "2x1 | | | 3x3 4x1 |"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
 func TestWatchThatSkipsARevision(t *testing.T) {
 	f := following{recorder: &recorder{clock: newClock(time.Now)}, part: segment.NewWriter(), isProven: true, next: position{Last: 4}}
-	err := f.addRevisions([]revision{{number: 5}, {number: 5}, {number: 7}})
+	err := errors.Join(f.takeRevision(newRevision(5)), f.takeRevision(newRevision(5)), f.takeRevision(newRevision(7)))
 	if !errors.As(err, new(breach)) || f.next.Last != 5 {
 		t.Errorf("got %v at revision %d, want a breach after 5", err, f.next.Last)
 	}

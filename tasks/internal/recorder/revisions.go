@@ -3,20 +3,92 @@ package recorder
 import (
 	"crypto/sha256"
 	"fmt"
+	"hash"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
+const (
+	// mostRevisionBytes is the compressed size of the largest revision that is recorded. It bounds the recorder's
+	// memory, since a revision is never split between parts.
+	mostRevisionBytes = 128 << 20
+	// mostPlainBytes is how much of a revision is kept uncompressed. It is more than etcd's default limit for a request.
+	mostPlainBytes = 2 << 20
+)
+
+// event is an encoded mvccpb.Event. Decoding the million events of one deletion would keep the garbage collector busy.
+type event []byte
+
+// The fields of an mvccpb.Event, and those of its KeyValue.
+const (
+	typeField, rowField                  = 1, 2
+	nameField, revisionField, leaseField = 1, 3, 6
+)
+
+func (e event) isDeletion() bool {
+	return keyset.FindNumber(e, typeField) == int64(mvccpb.Event_DELETE)
+}
+func (e event) row() []byte     { return keyset.FindField(e, rowField) }
+func (e event) revision() int64 { return keyset.FindNumber(e.row(), revisionField) }
+
 // revision is all events of one revision, as records.
 type revision struct {
-	number  int64
-	records []byte
-	leases  []int64
-	puts    [][2]int // where each put begins and ends in records
+	number     int64
+	packed     *segment.Writer // the first records of a large revision; nil for a small one
+	records    []byte          // the others
+	isTooLarge bool            // so records were dropped. Its fingerprint is still right
+	leases     []int64
+
+	all, puts hash.Hash // puts is nil until there is one
+}
+
+func newRevision(number int64) *revision { return &revision{number: number, all: sha256.New()} }
+
+func (r *revision) add(e event) {
+	if len(r.records) >= mostPlainBytes {
+		r.pack()
+	}
+	begin := len(r.records)
+	if e.isDeletion() {
+		r.records = segment.AppendRecord(r.records, segment.DeletionKind, keyset.FindField(e.row(), nameField))
+	} else {
+		r.addPut(e.row())
+	}
+	r.all.Write(r.records[begin:])
+}
+
+func (r *revision) addPut(row []byte) {
+	if r.puts == nil {
+		r.puts = sha256.New()
+	}
+	begin := len(r.records)
+	r.records = segment.AppendRecord(r.records, segment.PutKind, row)
+	r.puts.Write(r.records[begin:])
+	if lease := keyset.FindNumber(row, leaseField); lease != 0 {
+		r.leases = append(r.leases, lease)
+	}
+}
+
+func (r *revision) pack() {
+	if r.packed == nil {
+		r.packed = segment.NewWriter()
+	}
+	if !r.isTooLarge {
+		r.packed.Add(r.records)
+	}
+	r.isTooLarge = r.packed.Size() > mostRevisionBytes
+	r.records = r.records[:0]
+}
+
+// moveTo adds the records to a part. The revision must not be too large.
+func (r *revision) moveTo(part *segment.Writer) {
+	if r.packed != nil {
+		r.packed.MoveTo(part)
+	}
+	part.Add(r.records)
 }
 
 // fingerprint identifies the events of a revision.
@@ -25,60 +97,10 @@ type fingerprint struct {
 	Puts string `json:"puts"` // "" if there is none. A compaction at the revision itself may remove its deletions
 }
 
-func (r revision) fingerprint() fingerprint {
-	f := fingerprint{All: fmt.Sprintf("%.16x", sha256.Sum256(r.records))}
-	if len(r.puts) > 0 {
-		sum := sha256.New()
-		for _, put := range r.puts {
-			sum.Write(r.records[put[0]:put[1]])
-		}
-		f.Puts = fmt.Sprintf("%.16x", sum.Sum(nil))
+func (r *revision) fingerprint() fingerprint {
+	f := fingerprint{All: fmt.Sprintf("%.16x", r.all.Sum(nil))}
+	if r.puts != nil {
+		f.Puts = fmt.Sprintf("%.16x", r.puts.Sum(nil))
 	}
 	return f
-}
-
-// assembler makes whole revisions of the answers of a watch, which may be cut anywhere.
-type assembler struct{ open revision }
-
-// add returns the revisions that an answer completes.
-func (a *assembler) add(answer *pb.WatchResponse) (whole []revision, err error) {
-	for _, e := range answer.Events {
-		if e.Kv.ModRevision != a.open.number {
-			whole = a.finish(whole)
-			a.open.number = e.Kv.ModRevision
-		}
-		if err := a.open.add(e); err != nil {
-			return nil, err
-		}
-	}
-	if len(answer.Events) > 0 && !answer.Fragment {
-		whole = a.finish(whole)
-	}
-	return whole, nil
-}
-
-func (a *assembler) finish(whole []revision) []revision {
-	if a.open.number != 0 {
-		whole = append(whole, a.open)
-	}
-	a.open = revision{}
-	return whole
-}
-
-func (r *revision) add(e *mvccpb.Event) error {
-	if e.Type == mvccpb.Event_DELETE {
-		r.records = segment.AppendRecord(r.records, segment.DeletionKind, e.Kv.Key)
-		return nil
-	}
-	row, err := proto.Marshal(e.Kv)
-	if err != nil {
-		return err
-	}
-	begin := len(r.records)
-	r.records = segment.AppendRecord(r.records, segment.PutKind, row)
-	r.puts = append(r.puts, [2]int{begin, len(r.records)})
-	if e.Kv.Lease != 0 {
-		r.leases = append(r.leases, e.Kv.Lease)
-	}
-	return nil
 }

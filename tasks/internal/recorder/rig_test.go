@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ type rig struct {
 	*testing.T
 	client   *clientv3.Client
 	endpoint atomic.Pointer[string]
+	relay    string // the address that the recorder is connected to instead; "" for none
 	dir      string
 	skew     atomic.Int64 // of the recorder's clock
 	isAway   atomic.Bool  // the destination
@@ -94,7 +96,7 @@ func (r *rig) options() Options {
 		Look: func(context.Context) (engine.Look, func(), error) {
 			l := engine.Look{Cluster: engine.Cluster{Endpoints: []string{*r.endpoint.Load()}}, Kept: &engine.Kept{}, Say: func(string, ...any) {}}
 			l.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, "tcp", addr)
+				return new(net.Dialer).DialContext(ctx, "tcp", cmp.Or(r.relay, addr))
 			}
 			return l, l.Kept.Close, nil
 		},

@@ -27,6 +27,7 @@ const (
 	OtherHistory Cause = "history"   // the cluster has other revisions than were recorded, as after a restore
 	OtherCluster Cause = "cluster"   // the cluster has another ID
 	Behind       Cause = "behind"    // to catch up would have stalled the cluster's writes
+	Unrecordable Cause = "revision"  // one revision was too large, or a serving member has repeatedly failed to send it
 )
 
 // Describe returns the cause as a clause.
@@ -42,6 +43,8 @@ func (c Cause) Describe() string {
 		return "the cluster got another ID, as after a restore"
 	case Behind:
 		return "the recorder was too far behind to catch up without stalling writes"
+	case Unrecordable:
+		return "one revision could not be recorded"
 	}
 	return "the recorder began anew (" + string(c) + ")"
 }

@@ -104,6 +104,17 @@ func (w *Writer) Finish() []byte {
 	return compressed
 }
 
+// MoveTo is Finish, but adds the records to another Writer.
+func (w *Writer) MoveTo(other *Writer) {
+	compressed := w.Finish()
+	other.compressed.Grow(len(compressed) + len(compressed)/8)                                // or its buffer would double
+	decoder, _ := zstd.NewReader(bytes.NewReader(compressed), zstd.WithDecoderConcurrency(1)) // the options are valid
+	defer decoder.Close()
+	if _, err := decoder.WriteTo(other.encoder); err != nil {
+		panic(err) // this process has just compressed them
+	}
+}
+
 // largestRecord is far more than etcd accepts in a request.
 const largestRecord = 1 << 30
 
