@@ -107,7 +107,7 @@ var layers = []layer{
 	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync"}, taskLibraries...)},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/internal/recorder", ours: append([]string{"tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf/proto"}, taskLibraries...)},
-	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
+	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/v2data", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/onhost"}, tasksMay...), others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/survey", ours: []string{"engine", "engine/world", "tasks/etcd", "tasks/etcd2"}},
 	{path: "tasks/internal/segment", others: []string{"filippo.io/age", "github.com/klauspost/compress"}},

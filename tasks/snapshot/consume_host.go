@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
@@ -141,7 +142,7 @@ func completeDatabase(dir string, m Marker) error {
 		return err
 	}
 	if m.Sum != "" && info.Size() == m.Size {
-		if err := os.Truncate(database, m.Size-dbfile.SumSize); err != nil {
+		if err := os.Truncate(database, m.Size-etcddb.SumSize); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
@@ -101,7 +102,7 @@ func TestConsumeEqualsCopy(t *testing.T) {
 						return err
 					},
 					func() error { return os.Rename(c.Snapshot, database) },
-					func() error { return os.Truncate(database, sent.Size()-dbfile.SumSize) },
+					func() error { return os.Truncate(database, sent.Size()-etcddb.SumSize) },
 					func() error { return dbfile.TakeOver(database, standIn) },
 					func() error { return os.Remove(standIn) },
 					func() error { return completeDatabase(staging, q.Marker) },

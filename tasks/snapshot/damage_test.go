@@ -21,6 +21,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -79,8 +80,8 @@ func TestDamage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for n := (len(good) - 1) / dbfile.Sector * dbfile.Sector; n >= 0; n -= dbfile.Sector {
-		for _, size := range []int{n, n + dbfile.SumSize} {
+	for n := (len(good) - 1) / etcddb.Sector * etcddb.Sector; n >= 0; n -= etcddb.Sector {
+		for _, size := range []int{n, n + etcddb.SumSize} {
 			if size >= len(good) {
 				continue
 			}
@@ -100,7 +101,7 @@ func TestOtherKinds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bare := good[:len(good)-dbfile.SumSize]
+	bare := good[:len(good)-etcddb.SumSize]
 	other := filepath.Join(t.TempDir(), "other.db")
 	db, err := bbolt.Open(other, 0o600, nil)
 	if err != nil {
@@ -125,7 +126,7 @@ func TestOtherKinds(t *testing.T) {
 	}{
 		{"empty", nil, false, dbfile.CodeFormat},
 		{"text", []byte("not a snapshot\n"), false, dbfile.CodeFormat},
-		{"text of 32 bytes", bytes.Repeat([]byte("x"), 32), false, dbfile.CodeHash},
+		{"text of 32 bytes", bytes.Repeat([]byte("x"), 32), false, dbfile.CodeFormat},
 		{"without checksum", bare, false, dbfile.CodeNoHash},
 		{"another database", foreign, true, dbfile.CodeFormat},
 		{"another database with a checksum", append(foreign, sum[:]...), false, dbfile.CodeFormat},

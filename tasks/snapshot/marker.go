@@ -18,7 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 )
 
 // MarkerName is the file in a restored data directory that describes the restore. etcd
@@ -119,7 +119,7 @@ func shortHash(b []byte) uint64 {
 // readTrailingSum returns the checksum at the end of a snapshot; "" if the file's size shows
 // that it has none. The restore verifies it.
 func readTrailingSum(ctx context.Context, r conn.Reader, file string, size int64) (string, error) {
-	if size%dbfile.Sector != dbfile.SumSize {
+	if !etcddb.HasSum(size) {
 		return "", nil
 	}
 	res, err := r.Query(ctx, conn.Command{Argv: []string{
@@ -129,7 +129,7 @@ func readTrailingSum(ctx context.Context, r conn.Reader, file string, size int64
 		return "", err
 	}
 	sum := strings.Join(strings.Fields(string(res.Stdout)), "")
-	if len(sum) != 2*dbfile.SumSize {
+	if len(sum) != 2*etcddb.SumSize {
 		return "", fmt.Errorf("cannot read the checksum at the end of %s: %s", file, strings.TrimSpace(string(res.Stderr)))
 	}
 	return sum, nil

@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 )
 
 // TestPacked reads snapshots in every packing, and refuses packed files that do not have exactly one whole one.
@@ -89,7 +89,7 @@ func TestPacked(t *testing.T) {
 		{"half a zstd", half(zstded(good)), "truncated"},
 		{"half a tar", half(tarred(good)), "truncated"},
 		{"damaged before it was packed", zipped(changed), "is damaged: its content has sha256"},
-		{"a copied database", gzipped(good[:len(good)-dbfile.SumSize]), "--var snapshot_from_data_dir=true"},
+		{"a copied database", gzipped(good[:len(good)-etcddb.SumSize]), "--var snapshot_from_data_dir=true"},
 	} {
 		got, err := inspectSnapshot(t.Context(), "", store(t, c.content), false)
 		switch {

@@ -1,11 +1,8 @@
 package snapshot
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,6 +21,7 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
@@ -175,10 +173,13 @@ func receiveSnapshot(ctx context.Context, open openSnapshot, path string, patien
 		sum.next <- b
 		progress(got.Size, got.Size+left)
 	}
-	whole, pages, said := sum.finish()
-	got.SHA256, got.Sum = hex.EncodeToString(whole), hex.EncodeToString(said)
-	if got.Size%dbfile.Sector != dbfile.SumSize || !bytes.Equal(pages, said) {
-		return got, dbfile.Refuse(dbfile.CodeHash, "the snapshot was damaged during the transfer: %d bytes with sha256 %x, but the checksum at the end is %x", got.Size, pages, said)
+	sums := sum.finish()
+	got.SHA256, got.Sum = sums.File, sums.Stated
+	if sums.Stated == "" {
+		return got, dbfile.Refuse(dbfile.CodeHash, "the snapshot was damaged during the transfer: its %d bytes do not end with a checksum", got.Size)
+	}
+	if sums.Pages != sums.Stated {
+		return got, dbfile.Refuse(dbfile.CodeHash, "the snapshot was damaged during the transfer: %d bytes with sha256 %s, but the checksum at the end is %s", got.Size, sums.Pages, sums.Stated)
 	}
 	return got, f.Sync()
 }
@@ -188,8 +189,7 @@ type checksummer struct {
 	next  chan []byte
 	done  chan struct{}
 	close func()
-
-	whole, pages, last []byte // last are the final 32 bytes, and pages is the sum of everything before them
+	sums  etcddb.Sums
 }
 
 func newChecksummer() *checksummer {
@@ -197,35 +197,20 @@ func newChecksummer() *checksummer {
 	s.close = sync.OnceFunc(func() { close(s.next) })
 	go func() {
 		defer close(s.done)
-		h := sha256.New()
+		h := etcddb.NewHasher()
 		for b := range s.next {
-			s.last = hashAllBut(h, s.last, b)
+			h.Add(b)
 		}
-		s.pages = h.Sum(nil)
-		h.Write(s.last)
-		s.whole = h.Sum(nil)
+		s.sums = h.Finish()
 	}()
 	return s
 }
 
 // finish waits for the sums. Nothing may be sent to next afterwards. It may be called again.
-func (s *checksummer) finish() (whole, pages, last []byte) {
+func (s *checksummer) finish() etcddb.Sums {
 	s.close()
 	<-s.done
-	return s.whole, s.pages, s.last
-}
-
-// hashAllBut hashes before and b except for the last 32 bytes, which it returns.
-func hashAllBut(h io.Writer, before, b []byte) []byte {
-	if len(b) < dbfile.SumSize {
-		b = append(before, b...)
-		n := max(0, len(b)-dbfile.SumSize)
-		_, _ = h.Write(b[:n]) // a hash never fails
-		return b[n:]
-	}
-	_, _ = h.Write(before)
-	_, _ = h.Write(b[:len(b)-dbfile.SumSize])
-	return append([]byte(nil), b[len(b)-dbfile.SumSize:]...)
+	return s.sums
 }
 
 // errNoSpace is wrapped if a file does not fit.

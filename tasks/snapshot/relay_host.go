@@ -11,8 +11,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
-	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // relayOnHost sends one snapshot to whoever has the ticket.
@@ -38,7 +38,7 @@ func relayOnHost(ctx context.Context, root onhost.Root, q relayRequest) (done st
 	if err != nil {
 		return done, explainRefusal(err)
 	}
-	size := int64(len(block)) + left + dbfile.SumSize // etcd does not count the checksum
+	size := int64(len(block)) + left + etcddb.SumSize // etcd does not count the checksum
 	if err := binary.Write(line, binary.BigEndian, size); err != nil {
 		return done, err
 	}

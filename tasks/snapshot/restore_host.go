@@ -3,10 +3,8 @@
 package snapshot
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,10 +13,10 @@ import (
 
 	"go.etcd.io/bbolt"
 	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
@@ -123,10 +121,7 @@ func verifyChecksum(ctx context.Context, root onhost.Root, q restoreRequest) err
 		return err
 	}
 	defer f.Close()
-	_, pages, said, err := dbfile.ComputeSums(ctx, f, m.Size, true)
-	if err == nil && !bytes.Equal(pages, said) {
-		err = dbfile.Refuse(dbfile.CodeHash, "%s is damaged: its content has sha256 %x, but the checksum at its end is %x", m.Snapshot, pages, said)
-	}
+	_, err = dbfile.VerifySum(ctx, f, m.Size, m.Snapshot)
 	return err
 }
 
@@ -178,13 +173,9 @@ func checkUnchanged(file string, m Marker) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	sum := ""
-	if info.Size()%dbfile.Sector == dbfile.SumSize {
-		b := make([]byte, dbfile.SumSize)
-		if _, err := f.ReadAt(b, info.Size()-dbfile.SumSize); err != nil {
-			return nil, err
-		}
-		sum = hex.EncodeToString(b)
+	sum, err := etcddb.ReadSum(f, info.Size())
+	if err != nil {
+		return nil, err
 	}
 	if info.Size() != m.Size || sum != m.Sum {
 		return nil, fmt.Errorf("%s has changed since it was checked", m.Snapshot)
@@ -202,14 +193,14 @@ func (m *Marker) checkDatabase(db string, q restoreRequest) error {
 	defer b.Close()
 	var version string
 	err = b.View(func(tx *bbolt.Tx) error {
-		keys := tx.Bucket([]byte("key"))
-		if keys == nil || tx.Bucket([]byte("meta")) == nil {
+		if tx.Bucket([]byte("key")) == nil || tx.Bucket([]byte("meta")) == nil {
 			return dbfile.Refuse(dbfile.CodeFormat, "%s is a database, but not an etcd database", m.Snapshot)
 		}
-		m.Revision = dbfile.LeastRevision(tx)
-		if k, _ := keys.Cursor().Last(); len(k) >= 8 {
-			m.Revision = max(m.Revision, mvcc.BytesToRev(k).Main)
+		revisions, err := etcddb.ReadFileRevisions(db)
+		if err != nil {
+			return err
 		}
+		m.Revision = revisions.Last
 		if v := schema.ReadStorageVersionFromSnapshot(tx); v != nil {
 			version = v.String()
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 )
 
 const run = "20261122T095500Z-7f3a"
@@ -184,17 +184,17 @@ func TestRestoreOfDamage(t *testing.T) {
 	flipped := bytes.Clone(good)
 	flipped[9000] ^= 1
 	spoilt := bytes.Clone(good)
-	copy(spoilt[8192:len(spoilt)-dbfile.SumSize], bytes.Repeat([]byte{0xff}, len(spoilt)))
+	copy(spoilt[8192:len(spoilt)-etcddb.SumSize], bytes.Repeat([]byte{0xff}, len(spoilt)))
 	proved := bytes.Clone(spoilt)
-	sum := sha256.Sum256(proved[:len(proved)-dbfile.SumSize])
-	copy(proved[len(proved)-dbfile.SumSize:], sum[:])
+	sum := sha256.Sum256(proved[:len(proved)-etcddb.SumSize])
+	copy(proved[len(proved)-etcddb.SumSize:], sum[:])
 	for _, c := range []struct {
 		name, want string
 		content    []byte
 	}{
 		{"a bit", "is damaged: its content has sha256", flipped},
 		{"all pages", "is damaged: its content has sha256", spoilt},
-		{"all pages, with a checksum", "is damaged: the process that read its pages crashed", proved},
+		{"all pages, with a checksum", "is damaged: its pages do not form a tree", proved},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

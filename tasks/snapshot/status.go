@@ -147,6 +147,7 @@ func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned,
 		return engine.Planned{Summary: plans.ShowArg(p, "path", a.Path)}, statusResults{}
 	}
 	planned := engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, describeContents(c.Contents)), Evidence: true}
+	plans.AddDetails(&planned, "warning", c.Warnings)
 	plans.AddDetails(&planned, "note", listWarnings(c.Contents))
 	return planned, reportStatus(a, c)
 }

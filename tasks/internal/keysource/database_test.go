@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 )
 
 const testPage = 4096
@@ -125,11 +126,8 @@ func TestIntactFile(t *testing.T) {
 func TestTruncatedFile(t *testing.T) {
 	database, _ := makeDatabase(t, 40)
 	snapshot, dir := addSum(database), t.TempDir()
-	for end := 0; end <= len(database); end += sector {
+	for end := 0; end < len(database); end += etcddb.Sector {
 		for _, length := range []int{end, end + 1, end + sha256.Size - 1, end + sha256.Size} {
-			if length == len(database) || length == len(snapshot) { // a data directory has the former
-				continue
-			}
 			_, err := readFile(t, dir, snapshot[:length])
 			if text := fmt.Sprint(err); !strings.Contains(text, "is truncated") && !strings.Contains(text, "is empty") {
 				t.Errorf("with %d of %d bytes: got %v, want that it is truncated", length, len(snapshot), err)

@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -17,8 +16,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
-	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/packing"
 )
 
@@ -108,23 +107,11 @@ func (s *Source) openHostFile(ctx context.Context) error {
 
 // findDatabase returns the database of a data directory, or of its directory member. A file is returned as it is.
 func findDatabase(ctx context.Context, host conn.Reader, given, name string) (file string, isSnapshot bool, err error) {
-	given = path.Clean(given)
-	for _, below := range []string{"", "member/snap/db", "snap/db"} {
-		file = path.Join(given, below)
-		info, err := conn.Follow(ctx, host, file)
-		switch {
-		case errors.Is(err, fs.ErrNotExist) && below == "":
-			return "", false, fmt.Errorf("%s does not exist", name)
-		case errors.Is(err, fs.ErrNotExist):
-		case err != nil:
-			return "", false, err
-		case info.Mode.IsRegular():
-			return file, below == "", nil
-		case !info.Mode.IsDir():
-			return "", false, fmt.Errorf("%s is neither a file nor a data directory. Save the snapshot to a file, and pass its path", name)
-		}
-	}
-	return "", false, fmt.Errorf("%s is not a data directory of etcd: it has no file member/snap/db", name)
+	file, isInDataDir, err := etcddb.Find(given, name, func(path string) (fs.FileMode, error) {
+		info, err := conn.Follow(ctx, host, path)
+		return info.Mode, err
+	})
+	return file, !isInDataDir, err
 }
 
 // copyAndRead reads a copy of a file. etcd may be running on it, as a member without a quorum does. The copy is
@@ -158,16 +145,14 @@ func (s *Source) copyAndRead(ctx context.Context, host conn.Reader, file, name s
 	if err != nil {
 		return fmt.Errorf("cannot copy %s to this machine: %w", name, err)
 	}
-	before, errBefore := ondisk.OpenTree(f, largestPage)
-	after, errAfter := ondisk.OpenTree(bytes.NewReader(head), largestPage)
-	if errBefore == nil && errAfter == nil && before.Commit != after.Commit {
+	if etcddb.HasChanged(f, bytes.NewReader(head)) {
 		return fmt.Errorf("%s changed while it was read, because its etcd is running. Use the live cluster as the source, or stop that member", name)
 	}
 	return s.unpackAndRead(ctx, f, name, isSnapshot)
 }
 
 func (s *Source) unpackAndRead(ctx context.Context, f *os.File, name string, isSnapshot bool) error {
-	head, _ := bufio.NewReader(io.NewSectionReader(f, 0, sector)).Peek(sector) // a shorter file has fewer bytes
+	head, _ := bufio.NewReader(io.NewSectionReader(f, 0, etcddb.Sector)).Peek(etcddb.Sector) // a shorter file has fewer bytes
 	if packing.Find(head) != "" {
 		var err error
 		if f, err = s.opener.unpack(ctx, f, name); err != nil {
@@ -213,6 +198,7 @@ func (s *Source) read(ctx context.Context, f *os.File, title string) error {
 		h = h.Until(s.Name.Revision)
 	}
 	s.history, s.Members, s.Sum = h, db.members, db.sum
+	s.Notes = append(s.Notes, db.warnings...)
 	s.Revision, s.Title = h.Newest, fmt.Sprintf("revision %d of %s", h.Newest, title)
 	return nil
 }

@@ -43,7 +43,8 @@ func (o *Opener) ReadPast(ctx context.Context) (h *keyset.History, notes []strin
 		return nil, nil, err
 	}
 	o.Look.Say("reading %s", historyTitle)
-	h, err = o.readPastFromSnapshot(ctx, live)
+	db, err := o.readPastFromSnapshot(ctx, live)
+	h, notes = db.history, db.warnings
 	if errors.Is(err, conn.ErrNotPermitted) { // the refusal of a snapshot is not one of package rpctypes
 		for err = ErrNotInHistory; errors.Is(err, ErrNotInHistory); { // a compaction meanwhile leaves a shorter history
 			h, notes, err = o.readPastFromWatch(ctx, live)
@@ -56,15 +57,15 @@ func (o *Opener) ReadPast(ctx context.Context) (h *keyset.History, notes []strin
 	return h, notes, nil
 }
 
-func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (*keyset.History, error) {
+func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (database, error) {
 	f, err := keyset.CreateScratch()
 	if err != nil {
-		return nil, err
+		return database{}, err
 	}
 	o.keep(f)
 	// After this linearizable read, the session's member has all earlier writes.
 	if _, err := live.ReadRevision(ctx); err != nil {
-		return nil, err
+		return database{}, err
 	}
 	var unwritten error
 	err = live.Send(ctx, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
@@ -76,10 +77,9 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (*keys
 		return err
 	})
 	if err = errors.Join(err, unwritten); err != nil {
-		return nil, err
+		return database{}, err
 	}
-	db, err := o.readDatabase(ctx, f, "the snapshot that the cluster has sent")
-	return db.history, err
+	return o.readDatabase(ctx, f, "the snapshot that the cluster has sent")
 }
 
 // receiveSnapshot replaces the content of a file by a member's snapshot.

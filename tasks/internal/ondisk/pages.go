@@ -1,6 +1,7 @@
 package ondisk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/fnv"
@@ -86,6 +87,16 @@ func (t Tree) ReadBuckets() (map[string][]byte, error) {
 	return all, err
 }
 
+// ListBuckets returns the names of all buckets, in their order.
+func (t Tree) ListBuckets() (names []string, err error) {
+	w := t.beginWalk(true, func(name, _ []byte, _ int64) bool {
+		names = append(names, string(name))
+		return true
+	})
+	_, err = w.visitPage(t.root, 0)
+	return names, err
+}
+
 // Visit calls visit for the keys of a bucket, from the last to the first, until it returns false.
 func (t Tree) Visit(bucket []byte, visit func(key, value []byte) bool) error {
 	return t.beginWalk(false, func(key, value []byte, _ int64) bool { return visit(key, value) }).visitBucket(bucket, 0)
@@ -146,8 +157,8 @@ func (w *walk) visitPage(id uint64, depth int) (more bool, err error) {
 		if size > min(w.largest, w.unread) {
 			return false, ErrMoved
 		}
-		page = make([]byte, size)
-		switch _, err := w.file.ReadAt(page, at); {
+		page, err = w.readPage(at, size)
+		switch {
 		case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), err == nil && w.order.Uint64(page) != id:
 			return false, ErrMoved
 		case err != nil:
@@ -190,4 +201,18 @@ func (w *walk) visitElements(page []byte, at int64, depth int) (more bool, err e
 		more = w.visit(e[key:value], e[value:end], at+int64(offset)+int64(value))
 	}
 	return more, err
+}
+
+// Image is a file in memory, such as a mapped one. A Tree does not copy its pages.
+type Image []byte
+
+func (m Image) ReadAt(p []byte, at int64) (int, error) { return bytes.NewReader(m).ReadAt(p, at) }
+
+func (t Tree) readPage(at, size int64) ([]byte, error) {
+	if image, ok := t.file.(Image); ok && at+size <= int64(len(image)) {
+		return image[at : at+size], nil
+	}
+	page := make([]byte, size)
+	_, err := t.file.ReadAt(page, at)
+	return page, err
 }

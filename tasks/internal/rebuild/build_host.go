@@ -6,23 +6,22 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"os"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 var (
 	metaBucket      = []byte("meta")
 	leaseBucket     = []byte("lease")
-	compactionNames = [][]byte{[]byte("scheduledCompactRev"), []byte("finishedCompactRev")}
+	compactionNames = [][]byte{[]byte(etcddb.ScheduledCompaction), []byte(etcddb.FinishedCompaction)}
 )
 
 // Build writes the snapshot. It reads all rows twice: first to learn which of them a compaction has removed, and then
@@ -37,7 +36,10 @@ func Build(ctx context.Context, _ onhost.Root, q Request) (a Answer, err error) 
 	unfinished := q.To + ".part"
 	defer os.Remove(unfinished) // it is there only after an error
 	err = db.View(func(backup *bbolt.Tx) error {
-		from := openSource(backup, q)
+		from, err := openSource(backup, q)
+		if err != nil {
+			return err
+		}
 		if q.Revision < max(from.compacted, 1) {
 			return fmt.Errorf("the backup is compacted at revision %d, so it does not have revision %d", from.compacted, q.Revision)
 		}
@@ -178,7 +180,7 @@ func (s *survey) noteCompaction(tx *bbolt.Tx) error {
 		return nil
 	}
 	for _, name := range compactionNames {
-		if err := tx.Bucket(metaBucket).Put(name, appendName(nil, s.compaction, 0)); err != nil {
+		if err := tx.Bucket(metaBucket).Put(name, etcddb.AppendRowName(nil, s.compaction, 0)); err != nil {
 			return err
 		}
 	}
@@ -221,11 +223,6 @@ func (a *Answer) appendChecksum(path string) error {
 		return err
 	}
 	stopSyncing := onhost.KeepSyncing(f.Sync)
-	sum := sha256.New()
-	_, err = io.CopyBuffer(sum, io.LimitReader(f, a.Size), make([]byte, 1<<20))
-	if err == nil {
-		_, err = io.MultiWriter(f, sum).Write(sum.Sum(nil))
-	}
-	a.Size, a.SHA256 = a.Size+sha256.Size, fmt.Sprintf("%x", sum.Sum(nil))
+	a.Size, a.SHA256, err = etcddb.AppendSum(f)
 	return cmp.Or(err, stopSyncing(), f.Sync())
 }

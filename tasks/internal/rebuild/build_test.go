@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -35,7 +36,7 @@ func writeBackup(t *testing.T, path string) {
 		must(t, err)
 		_, err = tx.CreateBucket(metaBucket)
 		must(t, err)
-		return keys.Put(appendName(nil, 2, 0), encodePut("a", nil, 2, 2, 1))
+		return keys.Put(etcddb.AppendRowName(nil, 2, 0), encodePut("a", nil, 2, 2, 1))
 	}))
 	must(t, db.Close())
 }

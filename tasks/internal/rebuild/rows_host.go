@@ -5,13 +5,13 @@ package rebuild
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"os"
 
 	"go.etcd.io/bbolt"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -24,15 +24,8 @@ type row struct {
 	isRecorded  bool // it is not from the backup
 }
 
-// appendName appends the name of a row: the revision, _, and the position of the event in that revision. That of a
-// deletion also has a t.
-func appendName(b []byte, revision, position int64) []byte {
-	b = append(binary.BigEndian.AppendUint64(b, uint64(revision)), '_')
-	return binary.BigEndian.AppendUint64(b, uint64(position))
-}
-
-func (r row) isDeletion() bool { return len(r.name) > 8+1+8 }
-func (r row) revision() int64  { return int64(binary.BigEndian.Uint64(r.name)) }
+func (r row) isDeletion() bool { return etcddb.IsDeletion(r.name) }
+func (r row) revision() int64  { return etcddb.RevisionOf(r.name) }
 
 // source is the rows of the backup, followed by the recorded ones up to the wanted revision.
 type source struct {
@@ -43,18 +36,9 @@ type source struct {
 	last, compacted int64
 }
 
-func openSource(backup *bbolt.Tx, q Request) source {
-	s := source{backup: backup, records: q.Records, wanted: q.Revision}
-	for _, name := range compactionNames {
-		if v := backup.Bucket(metaBucket).Get(name); len(v) >= 8 {
-			s.compacted = max(s.compacted, row{name: v}.revision())
-		}
-	}
-	s.last = max(1, s.compacted)
-	if name, _ := backup.Bucket(keyBucket).Cursor().Last(); name != nil {
-		s.last = max(s.last, row{name: name}.revision())
-	}
-	return s
+func openSource(backup *bbolt.Tx, q Request) (source, error) {
+	revisions, err := etcddb.ReadFileRevisions(backup.DB().Path())
+	return source{backup: backup, records: q.Records, wanted: q.Revision, last: revisions.Last, compacted: revisions.Compacted}, err
 }
 
 func refuse(code, format string, args ...any) error {
@@ -126,10 +110,10 @@ func (r *recordReader) beginRevision(record segment.Record) error {
 }
 
 func (r *recordReader) addEvent(record segment.Record) error {
-	r.row = row{name: appendName(r.row.name[:0], r.revision, r.position), value: record.Body, isRecorded: true}
+	r.row = row{name: etcddb.AppendRowName(r.row.name[:0], r.revision, r.position), value: record.Body, isRecorded: true}
 	r.position++
 	if record.Kind == segment.DeletionKind {
-		r.deleted = protowire.AppendBytes(protowire.AppendTag(r.deleted[:0], nameField, protowire.BytesType), record.Body)
+		r.deleted = protowire.AppendBytes(protowire.AppendTag(r.deleted[:0], etcddb.KeyField, protowire.BytesType), record.Body)
 		r.row.name, r.row.value = append(r.row.name, 't'), r.deleted
 	}
 	switch {

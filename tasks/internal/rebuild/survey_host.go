@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 	"math"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
@@ -42,11 +43,11 @@ func surveyRows(ctx context.Context, from source) (*survey, error) {
 }
 
 func (s *survey) addRow(r row) error {
-	name := keyset.FindField(r.value, nameField)
+	name := keyset.FindField(r.value, etcddb.KeyField)
 	s.hasRaise = s.hasRaise || len(name) == 0
 	digest := [2]uint64{maphash.Bytes(s.seeds[0], name), maphash.Bytes(s.seeds[1], name)}
 	before, existed := s.keys[digest]
-	written := key{len(s.replaced), keyset.FindNumber(r.value, createdField), keyset.FindNumber(r.value, versionField), keyset.FindNumber(r.value, leaseField)}
+	written := key{len(s.replaced), keyset.FindNumber(r.value, etcddb.CreatedField), keyset.FindNumber(r.value, etcddb.VersionField), keyset.FindNumber(r.value, etcddb.LeaseField)}
 	if r.isRecorded && !follows(r, written, before, existed) {
 		return refuse(CodeOtherHistory, "the change of %s at revision %d does not follow from the earlier revisions, so the backup and the segments "+
 			"are not of one history, or a change is missing", keyset.Show(name), r.revision())
@@ -74,9 +75,6 @@ func follows(change row, written, before key, existed bool) bool {
 	}
 	return written.created == change.revision() && written.version == 1
 }
-
-// The fields of an mvccpb.KeyValue that are read. To unmarshal it would copy the value.
-const nameField, createdField, versionField, leaseField = 1, 2, 4, 6
 
 func (s *survey) addRecord(r segment.Record) (err error) {
 	switch r.Kind {

@@ -25,10 +25,10 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"golang.org/x/sys/unix"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -300,11 +300,11 @@ func (h *Observation) readDB(file string, skipPages bool) error {
 	if skipPages {
 		return db.View(h.readBuckets)
 	}
+	if err := checkEntries(file); err != nil {
+		return err
+	}
 	return db.View(func(tx *bbolt.Tx) error {
 		if err := dbfile.CheckPages(tx); err != nil {
-			return err
-		}
-		if _, err := dbfile.ReadEntries(tx, io.Discard, func([]byte, bool) {}); err != nil { // as for a snapshot
 			return err
 		}
 		if err := h.readBuckets(tx); err != nil {
@@ -313,6 +313,19 @@ func (h *Observation) readDB(file string, skipPages bool) error {
 		h.KeysHash, h.KeysSum = hashKeys(tx.Bucket([]byte("key")))
 		return nil
 	})
+}
+
+// checkEntries returns the reason for which a snapshot of the database would be refused.
+func checkEntries(file string) error {
+	_, err := dbfile.CheckEntries(file, file, io.Discard, func(etcddb.Row) {})
+	damage, isDamaged := errors.AsType[*etcddb.Damage](err)
+	switch {
+	case !isDamaged:
+		return err
+	case damage.Verdict == etcddb.Foreign:
+		return nil // readBuckets tells an unused database from a foreign one
+	}
+	return errors.New(damage.Reason)
 }
 
 // hashKeys returns a hash of the present keys, with their values and revisions. Unlike HashKV, it
@@ -338,7 +351,7 @@ func newKeyHasher() *keyHasher {
 }
 
 func (h *keyHasher) add(revision, value []byte) {
-	if h.seen.Add(dbfile.FieldOf(value, dbfile.KeyField)) && !mvcc.IsTombstone(revision) {
+	if h.seen.Add(dbfile.FieldOf(value, etcddb.KeyField)) && !etcddb.IsDeletion(revision) {
 		h.ordered = crc32.Update(h.ordered, h.table, value)
 		h.unordered += crc32.ChecksumIEEE(value)
 	}
@@ -358,11 +371,11 @@ func (h *Observation) readBuckets(tx *bbolt.Tx) error {
 	if v := meta.Get([]byte("consistent_index")); len(v) == 8 {
 		h.Applied = binary.BigEndian.Uint64(v)
 	}
-	// A key is the revision: eight bytes, a sign, eight bytes.
-	if k, _ := keys.Cursor().Last(); len(k) >= 8 {
-		h.Revision = int64(binary.BigEndian.Uint64(k))
+	revisions, err := etcddb.ReadFileRevisions(tx.DB().Path())
+	if err != nil {
+		return err
 	}
-	h.Revision, h.Auth = max(h.Revision, dbfile.LeastRevision(tx)), dbfile.HasAuth(tx)
+	h.Revision, h.Auth = revisions.Last, dbfile.HasAuth(tx)
 	if b := tx.Bucket([]byte("cluster")); b != nil {
 		h.Version = string(b.Get([]byte("clusterVersion")))
 	}

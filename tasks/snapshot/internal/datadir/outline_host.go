@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
@@ -49,11 +49,14 @@ func ReadOutline(file string) (o *Outline) {
 			panic(err)
 		}
 	}
-	o = &Outline{Revision: 1} // of a database without keys
+	revisions, err := etcddb.ReadRevisions(db)
+	if err != nil {
+		return nil
+	}
+	o = &Outline{Revision: revisions.Last}
 	visit(buckets["key"], func(revision, value []byte) bool {
-		o.Revision = max(o.Revision, int64(binary.BigEndian.Uint64(revision)))
 		var kv mvccpb.KeyValue
-		if mvcc.IsTombstone(revision) {
+		if etcddb.IsDeletion(revision) {
 			return true
 		}
 		if len(value) > 0 && proto.Unmarshal(value, &kv) == nil { // a raised revision has an empty entry
@@ -62,11 +65,8 @@ func ReadOutline(file string) (o *Outline) {
 		return false
 	})
 	visit(buckets["meta"], func(name, value []byte) bool {
-		switch string(name) {
-		case "consistent_index":
+		if string(name) == "consistent_index" {
 			o.Applied = binary.BigEndian.Uint64(value)
-		case "finishedCompactRev": // a compaction can drop the last revision
-			o.Revision = max(o.Revision, int64(binary.BigEndian.Uint64(value)))
 		}
 		return true
 	})

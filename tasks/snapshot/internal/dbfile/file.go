@@ -1,27 +1,16 @@
-// Package dbfile checks and reads a database of etcd in a file of this machine, such as a snapshot. It knows
-// checksums, archives, pages and buckets. It must not change the file, nor know hosts, clusters or task types.
-// Begin reading at Open.
+// Package dbfile checks and describes a database of etcd in a file of this machine, such as a snapshot. It adds to the
+// verdict of package etcddb what a restore needs: archives, the lock, and bbolt's own check of the pages. It must not
+// change the file, nor know hosts, clusters or task types. Begin reading at Open.
 package dbfile
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"sync"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
-)
-
-// A snapshot has the pages of a bolt database, followed by the SHA-256 of these pages. The
-// size of a page is a multiple of 512 bytes, so a file with the checksum is 32 bytes longer
-// than such a multiple.
-const (
-	Sector  = 512
-	SumSize = sha256.Size
 )
 
 // Codes of the reasons to refuse a file.
@@ -56,6 +45,8 @@ type Contents struct {
 	Members []string `json:"members,omitempty"` // the IDs of its cluster's members, hex
 
 	URLs []MemberURLs `json:"urls,omitempty"` // of those members
+
+	Warnings []string `json:"warnings,omitempty"` // signs of damage that do not prevent a restore
 }
 
 // MemberURLs is what a member advertises. The JSON is that of etcd's bucket of members.
@@ -64,58 +55,25 @@ type MemberURLs struct {
 	Clients []string `json:"clientURLs" play:"client_urls"`
 }
 
-// detectFormat checks the first bytes and the size of a file, and refuses files that cannot
-// be a snapshot. hashed reports whether the size allows a checksum at the end.
-func detectFormat(f *os.File, name string, size int64) (hashed bool, err error) {
-	head := make([]byte, 4*Sector)
-	n, err := f.ReadAt(head, 0)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return false, err
+// addCode gives a verdict of package etcddb its code. Other errors stay as they are.
+func addCode(err error) error {
+	damage, ok := errors.AsType[*etcddb.Damage](err)
+	switch {
+	case !ok:
+		return err
+	case damage.Verdict == etcddb.Corrupt, damage.Verdict == etcddb.Truncated:
+		return Refuse(CodeCorrupt, "%v", err)
 	}
-	head = head[:n]
-	if size == 0 {
-		return false, Refuse(CodeFormat, "%s is empty", name)
-	}
-	hashed = size%Sector == SumSize
-	if !hashed && !ondisk.HasMagic(head) {
-		return false, Refuse(CodeFormat, "%s is not an etcd snapshot: it does not begin with a database header", name)
-	}
-	return hashed, nil
+	return Refuse(CodeFormat, "%v", err)
 }
 
-// ComputeSums reads the file once. It returns the SHA-256 of the whole file and of its
-// pages, and the checksum at its end.
-func ComputeSums(ctx context.Context, f *os.File, size int64, hashed bool) (whole, pages, said []byte, err error) {
-	n := size
-	if hashed {
-		n -= SumSize
+// VerifySum is etcddb.VerifySum, with a code for a mismatch.
+func VerifySum(ctx context.Context, f *os.File, size int64, name string) (etcddb.Sums, error) {
+	sums, err := etcddb.VerifySum(ctx, f, size, name)
+	if errors.As(err, new(*etcddb.Damage)) {
+		return sums, Refuse(CodeHash, "%v", err)
 	}
-	h, r := sha256.New(), io.NewSectionReader(f, 0, size)
-	buf, other := make([]byte, 4<<20), make([]byte, 4<<20) // one is read while the other is hashed
-	var hashing sync.WaitGroup
-	for left := n; left > 0; buf, other = other, buf {
-		if err := ctx.Err(); err != nil {
-			return nil, nil, nil, err
-		}
-		k, err := io.ReadFull(r, buf[:min(left, int64(len(buf)))])
-		if err != nil {
-			return nil, nil, nil, err
-		}
-		read := buf[:k]
-		hashing.Wait()
-		hashing.Go(func() { h.Write(read) })
-		left -= int64(k)
-	}
-	hashing.Wait()
-	pages = h.Sum(nil)
-	if hashed {
-		said = make([]byte, SumSize)
-		if _, err := io.ReadFull(r, said); err != nil {
-			return nil, nil, nil, err
-		}
-		h.Write(said)
-	}
-	return h.Sum(nil), pages, said, nil
+	return sums, err
 }
 
 // RequireChecksum rewords the error for a file without a checksum, where no argument can allow one.

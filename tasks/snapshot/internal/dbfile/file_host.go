@@ -5,8 +5,6 @@ package dbfile
 import (
 	"bytes"
 	"context"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -16,11 +14,11 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -29,28 +27,25 @@ import (
 // damaged database is never mapped to memory. With unhashed, a database without a checksum is accepted.
 // path is its name in errors.
 func (f Snapshot) Inspect(ctx context.Context, path string, unhashed bool) (Contents, error) {
-	hashed, err := detectFormat(f.File, path, f.Size)
-	if err != nil {
-		return Contents{}, err
+	if _, err := etcddb.Open(f.File, f.Size, path); err != nil {
+		return Contents{}, addCode(err)
 	}
-	if !hashed && !unhashed {
+	if !etcddb.HasSum(f.Size) && !unhashed {
 		return Contents{}, Refuse(CodeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. So damage cannot be detected. "+
 			"Use a complete snapshot. If there is no other, run restore-v3 with --var snapshot_from_data_dir=true, or set skip_hash_check = true in your own task", path)
 	}
-	whole, pages, said, err := ComputeSums(ctx, f.File, f.Size, hashed)
+	sums, err := VerifySum(ctx, f.File, f.Size, path)
 	if err != nil {
 		return Contents{}, err
 	}
-	if hashed && !bytes.Equal(pages, said) {
-		return Contents{}, Refuse(CodeHash, "%s is damaged: its content has sha256 %x, but the checksum at its end is %x", path, pages, said)
-	}
-	c := Contents{Size: f.Size, Sum: hex.EncodeToString(said)}
+	c := Contents{Size: f.Size, Sum: sums.Stated}
 	if f.packed != nil {
-		if whole, _, _, err = ComputeSums(ctx, f.packed, f.Given, false); err != nil {
+		if sums, err = etcddb.ComputeSums(ctx, f.packed, f.Given); err != nil {
 			return Contents{}, err
 		}
 	}
-	if c.SHA256 = hex.EncodeToString(whole); f.Checked != nil && f.Checked.SHA256 == c.SHA256 {
+	c.SHA256 = sums.File
+	if f.Checked != nil && f.Checked.SHA256 == c.SHA256 {
 		return *f.Checked, nil
 	}
 	err = c.ReadDatabase(f.Path, path)
@@ -68,19 +63,11 @@ func (c *Contents) ReadDatabase(file, path string) error {
 		return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
 	}
 	defer db.Close()
-	err = db.View(func(tx *bbolt.Tx) error {
-		for _, name := range []string{"key", "meta"} {
-			if tx.Bucket([]byte(name)) == nil {
-				return Refuse(CodeFormat, "%s is a database, but not an etcd database: it has no bucket %q", path, name)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return err
+	if err := c.readKeys(file, path); err != nil {
+		return addCode(err)
 	}
 	return db.View(func(tx *bbolt.Tx) error {
-		if err := c.readKeys(tx); err != nil {
+		if err := CheckPages(tx); err != nil {
 			return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
 		}
 		if v := schema.ReadStorageVersionFromSnapshot(tx); v != nil {
@@ -90,35 +77,24 @@ func (c *Contents) ReadDatabase(file, path string) error {
 	})
 }
 
-// readKeys checks all pages and entries, and sets what they say about the keys.
-func (c *Contents) readKeys(tx *bbolt.Tx) error {
-	if err := CheckPages(tx); err != nil {
-		return err
-	}
+// readKeys checks all entries, and sets what they say about the keys and the members.
+func (c *Contents) readKeys(file, path string) error {
 	present, sum := KeySet{}, crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	revision, err := ReadEntries(tx, sum, func(entry []byte, deleted bool) {
-		if key := FieldOf(entry, KeyField); deleted {
-			present.remove(key)
-		} else if len(key) > 0 { // a raised revision has an entry without one
-			present.Add(key)
-			c.Kubernetes = c.Kubernetes || keyset.IsOfKubernetes(key, FieldOf(entry, valueField))
+	report, err := CheckEntries(file, path, sum, func(r etcddb.Row) {
+		if r.Deleted {
+			present.remove(r.Key)
+		} else if len(r.Key) > 0 {
+			present.Add(r.Key)
+			c.Kubernetes = c.Kubernetes || keyset.IsOfKubernetes(r.Key, r.Value)
 		}
 	})
-	c.Hash, c.Revision, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), max(revision, LeastRevision(tx)), int64(len(present))
-	return err
-}
-
-// LeastRevision returns the lowest revision that etcd can start with: 1 if nothing was ever
-// written, else the revision of the last compaction, which may have removed the last keys.
-func LeastRevision(tx *bbolt.Tx) int64 {
-	least := int64(1)
-	meta := tx.Bucket(schema.Meta.Name())
-	for _, name := range [][]byte{schema.ScheduledCompactKeyName, schema.FinishedCompactKeyName} {
-		if v := meta.Get(name); len(v) >= 8 {
-			least = max(least, mvcc.BytesToRev(v).Main)
-		}
+	c.Hash, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), int64(len(present))
+	c.Revision, c.Warnings = report.Last, report.Warnings
+	for _, m := range report.Members {
+		c.Members = append(c.Members, m.ID)
+		c.URLs = append(c.URLs, MemberURLs{Peers: m.PeerURLs, Clients: m.ClientURLs})
 	}
-	return least
+	return err
 }
 
 // readDetails sets the other fields.
@@ -136,13 +112,7 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 			return err
 		}
 	}
-	c.Auth, c.Members = HasAuth(tx), KeysIn(tx, "members")
-	for _, id := range c.Members {
-		var urls MemberURLs
-		if json.Unmarshal(tx.Bucket([]byte("members")).Get([]byte(id)), &urls) == nil { // a restore replaces the members anyway
-			c.URLs = append(c.URLs, urls)
-		}
-	}
+	c.Auth = HasAuth(tx)
 	if b := tx.Bucket([]byte("authUsers")); b != nil {
 		err := b.ForEach(func(_, v []byte) error {
 			c.Users++
@@ -191,9 +161,6 @@ func KeysIn(tx *bbolt.Tx, bucket string) (keys []string) {
 	}
 	return keys
 }
-
-// The fields of an mvccpb.KeyValue.
-const KeyField, valueField = 1, 5
 
 // FieldOf returns a field of bytes in an mvccpb.KeyValue; nil if it has none. It copies nothing, since a
 // database may have several GiB of them.

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/packing"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -85,6 +86,6 @@ func IsPacked(file string) bool {
 		return false // reading it will report that
 	}
 	defer f.Close() // nothing was written
-	head, _ := bufio.NewReader(f).Peek(Sector)
+	head, _ := bufio.NewReader(f).Peek(etcddb.Sector)
 	return packing.Find(head) != ""
 }

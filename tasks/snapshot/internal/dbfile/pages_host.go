@@ -3,16 +3,19 @@
 package dbfile
 
 import (
-	"bytes"
+	"context"
 	"fmt"
 	"hash/maphash"
 	"io"
+	"os"
 	"strings"
+	"syscall"
 
 	"go.etcd.io/bbolt"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"go.etcd.io/etcd/server/v3/storage/schema"
-	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // This file has the checks and the results of etcdutl snapshot status. That copies each value and keeps
@@ -22,6 +25,7 @@ import (
 const shownErrors = 10
 
 // CheckPages checks that the pages form a tree with sorted keys, and that each one is used once or is free.
+// It is the opinion of the library that etcd will open the file with. Damage can crash it, so call CheckEntries first.
 func CheckPages(tx *bbolt.Tx) error {
 	var shown []string
 	n := 0
@@ -33,48 +37,39 @@ func CheckPages(tx *bbolt.Tx) error {
 	if n > 0 {
 		return fmt.Errorf("snapshot file integrity check failed. %d errors found.\n%s", n, strings.Join(shown, "\n"))
 	}
-	return nil
-}
-
-// ReadEntries reads every entry of every bucket, and writes it to sum. It returns the last revision, and gives
-// each one to visit, in their order.
-func ReadEntries(tx *bbolt.Tx, sum io.Writer, visit func(entry []byte, deleted bool)) (revision int64, err error) {
-	err = tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
+	return tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
 		if b == nil {
 			return fmt.Errorf("%q is not a bucket", name)
 		}
-		sum.Write(name)
-		hasKeys := bytes.Equal(name, schema.Key.Name())
-		return b.ForEach(func(k, v []byte) error {
-			sum.Write(k)
-			sum.Write(v)
-			if !hasKeys {
-				return nil
-			}
-			if len(k) < 17 || k[8] != '_' { // eight bytes, a sign, eight bytes
-				return fmt.Errorf("cannot parse the revision %.40q", k)
-			}
-			revision = mvcc.BytesToRev(k).Main
-			if !isMessage(v) {
-				return fmt.Errorf("cannot parse the entry of revision %d", revision)
-			}
-			visit(v, mvcc.IsTombstone(k))
-			return nil
-		})
+		return nil
 	})
-	return revision, err
 }
 
-// isMessage reports whether b is a sequence of protobuf fields.
-func isMessage(b []byte) bool {
-	for len(b) > 0 {
-		number, _, n := protowire.ConsumeField(b)
-		if n < 0 || !number.IsValid() {
-			return false
-		}
-		b = b[n:]
+// CheckEntries is etcddb.Database.Check for a file whose lock the caller holds. It maps the file instead of copying
+// each page, so visit must not keep a row. name is the file's name in errors.
+func CheckEntries(file, name string, sum io.Writer, visit func(etcddb.Row)) (report etcddb.Report, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return report, err
 	}
-	return true
+	defer f.Close() // nothing was written
+	info, err := f.Stat()
+	if err != nil {
+		return report, err
+	}
+	image, err := syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED|onhost.MapAll)
+	if err != nil {
+		return report, fmt.Errorf("cannot map %s into memory: %w", name, err)
+	}
+	defer syscall.Munmap(image) // it fails only for a wrong address
+	db, err := etcddb.Open(ondisk.Image(image), info.Size(), name)
+	if err != nil {
+		return report, err
+	}
+	return db.Check(context.Background(), sum, func(r etcddb.Row) error { // an interruption ends the verb's process
+		visit(r)
+		return nil
+	})
 }
 
 // KeySet is a set of keys, which takes the same memory for a key of any length.
