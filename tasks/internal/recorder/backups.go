@@ -1,12 +1,14 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -14,52 +16,69 @@ import (
 // instead of remembering, so it also notices one that was emptied, replaced or added.
 type backups struct {
 	*recorder
-	audit chan struct{}
+	audit     chan struct{}
+	verifiers []*verifier        // one for each destination
+	last      map[string]footing // what the last audit has found, by destination
+	backoff   backoff
 }
 
-func newBackups(r *recorder) *backups { return &backups{r, make(chan struct{}, 1)} }
-
-// longestPause is between two attempts to take a backup. Each costs the cluster a snapshot, and applies retention.
-const longestPause = 30 * time.Minute
+func newBackups(r *recorder) *backups {
+	b := &backups{recorder: r, audit: make(chan struct{}, 1), last: map[string]footing{}, backoff: backoff{pace: r.Pace}}
+	for _, d := range r.Destinations {
+		b.verifiers = append(b.verifiers, newVerifier(r, d, b.audit))
+	}
+	return b
+}
 
 func (b *backups) run(ctx context.Context) {
+	var verifying sync.WaitGroup
+	defer verifying.Wait()
+	for _, v := range b.verifiers {
+		verifying.Go(func() { v.run(ctx) })
+	}
 	trouble := b.watchTrouble("the recorded revisions cannot be restored, because no backup could be taken", "a backup was taken")
-	pause := b.Pace.Probe
+	var pauseEnds <-chan time.Time // nil while a backup may be taken
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-b.audit:
+		case <-pauseEnds:
+			pauseEnds = nil
 		case <-time.After(b.Pace.Audit):
 		}
 		before := b.spool.read()
 		why, isKnown := b.findNeed(ctx, before)
-		if !isKnown {
-			continue
-		}
-		if why == "" {
-			pause = b.Pace.Probe
-			trouble.end()
-			continue
-		}
-		b.report(Detail, "taking a backup, because %s", why)
-		err := b.TakeBackup(ctx)
-		if err == nil {
-			err = b.spool.update(nil, func(p *position) { p.OwesBackup = p.Users != before.Users })
-		}
 		switch {
-		case ctx.Err() != nil:
-			return
-		case err != nil:
-			trouble.note(err)
+		case !isKnown:
+		case why == "":
+			trouble.end()
+		case pauseEnds != nil:
+			b.report(Detail, "a backup is needed, because %s. To spare the cluster, it waits until %s", why, b.backoff.until.UTC().Format(time.RFC3339))
 		default:
-			b.report(Detail, "the backup is stored")
+			began := time.Now()
+			err := b.take(ctx, why, before)
+			if err != nil && ctx.Err() == nil {
+				trouble.note(err)
+			}
+			pauseEnds = time.After(b.backoff.add(began, time.Now())) // the audit at that time proves that the backup has helped
 		}
-		// The next audit proves that the backup has helped. If it has not, the pauses grow.
-		engine.Sleep(ctx, pause)
-		pause = min(4*pause, longestPause)
-		wake(b.audit)
+		for _, v := range b.verifiers {
+			wake(v.due)
+		}
 	}
+}
+
+func (b *backups) take(ctx context.Context, why string, before position) error {
+	b.report(Detail, "taking a backup, because %s", why)
+	if err := b.TakeBackup(ctx); err != nil {
+		return err
+	}
+	if err := b.spool.update(nil, func(p *position) { p.OwesBackup = p.Users != before.Users }); err != nil {
+		return err
+	}
+	b.report(Detail, "the backup is stored")
+	return nil
 }
 
 // findNeed says why a backup is needed; "" if none is. isKnown is false if a destination that does not answer may need one.
@@ -71,34 +90,83 @@ func (b *backups) findNeed(ctx context.Context, p position) (why string, isKnown
 		return "users or roles have changed, which a watch does not carry", true
 	}
 	isKnown = true
-	for _, d := range b.Destinations {
-		listing, cancel := context.WithTimeout(ctx, storeTimeout)
-		waiting, _ := b.spool.list(d.Name) // before the listing, which then has those that are stored meanwhile
-		names, bases, err := d.List(listing)
-		cancel()
+	for _, v := range b.verifiers {
+		f, err := b.findFooting(ctx, v.Destination, p)
+		if err == nil && f.base == nil { // a listing during a merge can lack both the parts and the merged segment
+			f, err = b.findFooting(ctx, v.Destination, p)
+		}
 		if err != nil {
 			isKnown = false
-			continue // its uploader reports that, and asks for another audit afterwards
+			continue // its uploader or its verifier reports that, and asks for another audit afterwards
 		}
-		for _, part := range waiting {
-			if !part.isStored {
-				names = append(names, part.Name)
-			}
+		b.noteLoss(v.Name, f)
+		if f.base == nil {
+			return fmt.Sprintf("%s has none from which the newest revisions can be restored", v.Name), true
 		}
-		if !canRestore(names, bases, p) {
-			return fmt.Sprintf("%s has none from which the newest revisions can be restored", d.Name), true
+		if v.hasRejected(*f.base) {
+			return fmt.Sprintf("the newest revisions in %s depend on a file that is damaged or cannot be read", v.Name), true
 		}
 	}
 	return "", isKnown
 }
 
-// canRestore reports whether the end of the chain can be restored, or can be once the recorder has reached a backup.
-func canRestore(names []segment.Name, bases []segment.Base, p position) bool {
-	ranges := slices.DeleteFunc(segment.ListRanges(names, bases), func(r segment.Range) bool { return r.Chain != p.Chain })
-	if len(ranges) > 0 && len(ranges[len(ranges)-1].Bases) > 0 {
-		return true
+// noteLoss reports once that a destination has lost files. A new chain lacks a backup too, but has lost nothing.
+func (b *backups) noteLoss(destination string, f footing) {
+	last := b.last[destination]
+	b.last[destination] = f
+	isSameChain := last.chain == f.chain
+	isNews := f.base == nil && (!isSameChain || last.base != nil)
+	switch {
+	case isNews && f.hasHole:
+		b.report(Problem, "segments are missing in %s, so the newest revisions cannot be restored from there until the recorder has taken a backup", destination)
+	case isNews && isSameChain && last.isReached:
+		b.report(Problem, "backup %s or its segments are missing or damaged in %s, so the newest revisions cannot be restored from there until the recorder has taken a backup",
+			last.base.Name, destination)
 	}
-	return slices.ContainsFunc(bases, func(b segment.Base) bool {
+}
+
+// footing is what the end of a chain depends on in one destination, by the names of its files.
+type footing struct {
+	chain segment.Chain
+	// base is the backup from which the end is restored, or will be once the recorder has reached it; nil if there is none.
+	base      *segment.Base
+	isReached bool // the last range has a backup
+	hasHole   bool // revisions are missing between the segments of the chain
+}
+
+func (r *recorder) findFooting(ctx context.Context, d Destination, p position) (footing, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	waiting := r.listWaiting(d) // before the listing, which then has those that are stored meanwhile
+	names, bases, err := d.List(ctx)
+	if err != nil {
+		return footing{}, err
+	}
+	ranges := lists.Filter(segment.ListRanges(append(names, waiting...), bases), func(r segment.Range) bool { return r.Chain == p.Chain })
+	f := footing{chain: p.Chain, hasHole: len(ranges) > 1}
+	usable := lists.Filter(bases, func(b segment.Base) bool {
 		return b.ClusterID == p.ClusterID && b.Revision >= p.Last && b.Taken.After(p.Until)
 	})
+	if len(ranges) > 0 {
+		reached := ranges[len(ranges)-1].Bases
+		f.isReached = len(reached) > 0
+		usable = append(usable, reached...)
+	}
+	if len(usable) > 0 {
+		f.base = new(slices.MaxFunc(usable, func(a, b segment.Base) int {
+			return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Taken.Compare(b.Taken))
+		}))
+	}
+	return f, nil
+}
+
+// listWaiting returns the parts that are not stored in a destination yet.
+func (r *recorder) listWaiting(d Destination) (names []segment.Name) {
+	parts, _ := r.spool.list(d.Name) // the uploader reports the error
+	for _, part := range parts {
+		if !part.isStored {
+			names = append(names, part.Name)
+		}
+	}
+	return names
 }

@@ -50,6 +50,10 @@ type Destination struct {
 	Store      func(ctx context.Context, n segment.Name, content []byte) error
 	Remove     func(ctx context.Context, n segment.Name) error
 	List       func(ctx context.Context) ([]segment.Name, []segment.Base, error)
+	// Verify reads a backup and the chain's segments with later revisions, and describes the damage; "" if it finds none.
+	// The error is for files that could not be read. It may pass over unchanged files that it has read within maxAge.
+	// If Verify is nil, only the names of files are checked.
+	Verify func(ctx context.Context, c segment.Chain, b segment.Base, maxAge time.Duration) (damage string, err error)
 }
 
 // Pace says how often the recorder does what.
