@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -88,6 +89,16 @@ func (r Recording) openDestination(l engine.Look, p engine.BackupPlace) (d recor
 		}
 		names, err := listSegments(ctx, l, p)
 		return names, listBases(all, p.Name), err
+	}
+	files := newFileChecker(p, 1) // one at a time, since each holds a part in memory
+	d.Verify = func(ctx context.Context, c segment.Chain, b segment.Base, maxAge time.Duration) (string, error) {
+		l, release, err := r.Look(ctx)
+		if err != nil {
+			return "", err
+		}
+		defer release()
+		files.forget(maxAge)
+		return files.verifyFrom(ctx, l, c, b)
 	}
 	d.Recipients, err = parseRecipients(p.Recipients)
 	return d, err

@@ -79,6 +79,7 @@ func listPlace(ctx context.Context, l engine.Look, p engine.BackupPlace, prefix 
 				unread[i] = err
 			}
 			b := newBackup(name, text, err)
+			b.isUnread = err != nil
 			b.checkObject(byName)
 			backups[i] = &b
 			return nil

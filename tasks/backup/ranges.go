@@ -10,7 +10,7 @@ import (
 )
 
 // Range is a stretch of a continuous backup in which no segment is missing. That is known from the names of the
-// segments: only a restore reads them.
+// segments: only Verify and a restore read them.
 type Range struct {
 	Place     string `json:"place"`
 	ClusterID string `json:"cluster_id"`
@@ -37,10 +37,15 @@ const mostLag = 3 * time.Minute
 func (r Range) IsStale(now time.Time) bool { return !r.Ended && now.Sub(r.Until).Abs() > mostLag }
 
 // readRanges returns the ranges in a place that has these backups, the newest last.
-func readRanges(ctx context.Context, l engine.Look, p engine.BackupPlace, backups []Backup) (all []Range, err error) {
+func readRanges(ctx context.Context, l engine.Look, p engine.BackupPlace, backups []Backup) ([]Range, error) {
 	names, others, err := listSegmentFolder(ctx, l, p)
+	return newRanges(p, segment.ListRanges(names, listBases(backups, p.Name)), others), err
+}
+
+// newRanges returns a Range for each of ranges. others are the files beside the segments.
+func newRanges(p engine.BackupPlace, ranges []segment.Range, others []string) (all []Range) {
 	isBegun := map[segment.Chain]bool{}
-	for _, found := range segment.ListRanges(names, listBases(backups, p.Name)) {
+	for _, found := range ranges {
 		r := Range{
 			Place: p.Name, ClusterID: found.ClusterID, FirstRevision: found.After, LastRevision: found.Last, From: found.From, Until: found.Until,
 			Cause: found.Cause.Describe(), Ended: slices.Contains(others, endFile(found)),
@@ -64,7 +69,7 @@ func readRanges(ctx context.Context, l engine.Look, p engine.BackupPlace, backup
 		}
 		all = append(all, r)
 	}
-	return all, err
+	return all
 }
 
 // NewestRestorable returns the last range that has a backup, of the cluster with this ID, or with "" of any. It returns nil

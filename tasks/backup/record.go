@@ -67,6 +67,7 @@ type Backup struct {
 	Archived bool `json:"archived,omitempty"`
 
 	lostObject bool // it is damaged, since only its record is left
+	isUnread   bool // it counts as damaged only because the storage did not deliver its record
 }
 
 // State says whether a backup can be restored, as far as that can be seen without reading it.

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/backup"
@@ -26,6 +29,7 @@ func Backups(ui *console.Console) *cobra.Command {
 	var t site.Target // only inventory and cluster
 	var many manyFlags
 	var textfile, extract, name string
+	var verify bool
 	cmd := &cobra.Command{
 		Use:   "backups",
 		Short: "list the backups of all clusters, newest first",
@@ -36,18 +40,25 @@ With a continuous backup, it also lists the ranges of time that can be restored.
 With several clusters, it prints one table with the newest good backup of each
 cluster, worst first; --verbose also lists all backups.
 
+--verify downloads all backups and segments, checks their checksums and that no
+segment is missing, and lists what can still be restored. It needs no private key.
+
 --extract writes the Kubernetes files of a backup to a new directory, as
 DIR/HOST/etc/kubernetes/pki and so on. It needs the key in identity_files, but no
 running member.
 
 Exit code: 0 on success, 7 if a destination does not answer, 2 if the file of a
-cluster is invalid. The other destinations and clusters are still listed.`,
+cluster is invalid. The other destinations and clusters are still listed. With
+--verify, 1 if a file is damaged, missing or unreadable.`,
 		Example: `  etcdplay backups
+  etcdplay backups --verify
   etcdplay backups --textfile /var/lib/node_exporter/textfile/etcd-backups.prom
   etcdplay backups --extract files`,
 		Args: console.Takes(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error {
 			switch {
+			case verify && cmp.Or(extract, name, textfile, many.html) != "":
+				return exit.Usagef("", "--verify cannot be used with --extract, --name, --textfile or --html. Run a separate command for those.")
 			case extract != "" && (textfile != "" || many.wantsTable()):
 				return exit.Usagef("", "--extract is for one backup of one cluster. Use only --inventory, --cluster and --name with it.")
 			case extract != "":
@@ -55,13 +66,14 @@ cluster is invalid. The other destinations and clusters are still listed.`,
 			case name != "":
 				return exit.Usagef("", "--name chooses the backup for --extract. Add --extract DIR.")
 			}
-			return listBackups(ui, t, many, textfile)
+			return listBackups(ui, t, many, textfile, verify)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&t.Cluster, "cluster", "", "only the cluster of this `NAME`")
 	many.addTo(cmd)
+	flags.BoolVar(&verify, "verify", false, "read all backups and segments, and check their checksums")
 	flags.StringVar(&textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
 	flags.StringVar(&extract, "extract", "", "write the Kubernetes files of a backup to the new directory `DIR`")
 	flags.StringVar(&name, "name", "", "with --extract, the `NAME` of the backup (default: the newest that has files)")
@@ -70,7 +82,7 @@ cluster is invalid. The other destinations and clusters are still listed.`,
 
 // listBackups prints the backups. If it fails before it has read any place, an older file of metrics
 // stays: the age of its newest backup goes on growing.
-func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile string) error {
+func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile string, verify bool) error {
 	if err := checkTextfile(textfile); err != nil {
 		return err
 	}
@@ -88,13 +100,21 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 		if err != nil {
 			return err
 		}
+		if verify {
+			return verifyManyClusters(in.Ctx, many)
+		}
 		return listManyBackups(in.Ctx, many, textfile)
 	}
 	inv, cluster, err := readClusterWithPlaces(path, t.Cluster)
 	if err != nil {
 		return err
 	}
-	places := readBackupPlaces(in.Ctx, ui, inv, cluster, ui.Site.NewScrubber())
+	look, closeLook := openPlaces(ui, inv, cluster, ui.Site.NewScrubber())
+	defer closeLook()
+	if verify {
+		return showVerified(in.Ctx, ui, verifyCluster(in.Ctx, look, selectionOf(ui, inv, cluster.Name)))
+	}
+	places := readBackupPlaces(in.Ctx, look)
 	if in.Ctx.Err() != nil {
 		return runs.ErrInterrupted
 	}
@@ -132,6 +152,13 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 	} else if len(failed) == 0 {
 		ui.Remark(next + "\n")
 	}
+	if len(all) == 0 {
+		for _, p := range places {
+			if others := describeOtherClusters(in.Ctx, look, p); others != "" {
+				ui.Remark(others)
+			}
+		}
+	}
 	if textfile != "" {
 		if err := render.WriteBackupMetrics(textfile, places, time.Now()); err != nil {
 			failed = append(failed, fmt.Errorf("cannot write the metrics: %w", err))
@@ -163,12 +190,27 @@ func refuseWithoutPlace(path string) error {
 }
 
 // readBackupPlaces reads the backups of a cluster in all its places at once.
-func readBackupPlaces(ctx context.Context, ui *console.Console, inv *inventory.Inventory, c engine.Cluster, scrub *runs.Scrubber) []backup.Contents {
+func readBackupPlaces(ctx context.Context, look engine.Look) []backup.Contents {
 	ctx, cancel := context.WithTimeout(ctx, backupsTimeout)
 	defer cancel()
-	look, closeLook := openPlaces(ui, inv, c, scrub)
-	defer closeLook()
 	return backup.ReadPlaces(ctx, look)
+}
+
+// describeOtherClusters returns a line that names the other clusters with backups in a place; "" if there are none.
+// Whoever writes a lost inventory anew has to guess the name.
+func describeOtherClusters(ctx context.Context, look engine.Look, p backup.Contents) string {
+	if p.Err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, backupsTimeout)
+	defer cancel()
+	all, _ := backup.List(ctx, look, []engine.BackupPlace{p.Place}, "") // a user may be allowed to read only its own cluster
+	names := lists.Union(lists.Map(all, func(b backup.Backup) string { return b.Cluster }))
+	if len(names) == 0 || slices.Contains(names, p.Cluster) {
+		return ""
+	}
+	return fmt.Sprintf("Destination %s has no backups of cluster %s, only of %s. Backups are looked up by the name of the inventory's cluster block.\n",
+		p.Place.Name, p.Cluster, prose.List(names))
 }
 
 // openPlaces returns what reads the places of a cluster, and the function that closes its connections.

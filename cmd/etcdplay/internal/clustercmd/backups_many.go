@@ -18,7 +18,9 @@ import (
 func listManyBackups(ctx context.Context, m *manyClusters, textfile string) error {
 	byCluster := make([][]backup.Contents, len(m.names))
 	failed := m.readEach(ctx, func(i int, inv *inventory.Inventory, c engine.Cluster) error {
-		byCluster[i] = readBackupPlaces(ctx, m.ui, inv, c, m.scrub)
+		look, closeLook := openPlaces(m.ui, inv, c, m.scrub)
+		defer closeLook()
+		byCluster[i] = readBackupPlaces(ctx, look)
 		return nil
 	})
 	if ctx.Err() != nil {
