@@ -18,6 +18,12 @@ variable "dir" {
   description = "The directory on this machine for the snapshot, until it is stored. It needs free space for three snapshots. Default: a directory that etcdplay manages."
 }
 
+variable "accept_loss" {
+  type        = string
+  default     = null
+  description = "If the cluster has lost writes that you do not want back: the time that `etcdplay check` prints for that loss. Without it, a backup accepts no loss."
+}
+
 locals {
   # The destinations that ask for the Kubernetes files and got none, and why the hosts provided none.
   files_problems = { for name, r in task.store : name => coalesce(r.files_problem, "") if r.status == "ok" }
@@ -48,11 +54,12 @@ phase "store" {
   description = "Store the backup in each destination, and remove old backups where that succeeded."
 
   task "etcd_backup_store" "store" {
-    for_each   = local.places
-    keep_going = true
-    on         = each.value.host == "" ? localhost : host[each.value.host]
-    place      = each.key
-    snapshot   = task.begin.snapshot
+    for_each    = local.places
+    keep_going  = true
+    on          = each.value.host == "" ? localhost : host[each.value.host]
+    place       = each.key
+    snapshot    = task.begin.snapshot
+    accept_loss = var.accept_loss
   }
 
   always {

@@ -5,7 +5,7 @@ playbook "recover-quorum-v3" {
 }
 
 headline {
-  text     = "build a new cluster from the data of one surviving member; writes that it lacks are lost${local.raising}"
+  text     = "build a new cluster from the data of one surviving member; writes that it lacks are lost${local.raising}${local.remarks}"
   way_back = "the old data is set aside, not deleted"
 }
 
@@ -49,6 +49,7 @@ phase "evidence" {
 
   # The database of a running member is locked, but its WAL can be read.
   task "etcd_data_dir" "data" {}
+  include "recovery/other-sources" {}
 }
 
 phase "choose" {

@@ -12,7 +12,7 @@ playbook "restore-v3" {
 }
 
 headline {
-  text     = "replace the cluster by a new one from ${local.origin}; all later writes are lost${local.raising}"
+  text     = "replace the cluster by a new one from ${local.origin}; all later writes are lost${local.raising}${local.remarks}"
   way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}"
 }
 
@@ -59,6 +59,7 @@ phase "evidence" {
   include "restore-v3/checks" {}
   # If the snapshot is a backup: fetches it into the state directory of this machine.
   include "restore-v3/source" {}
+  include "restore-v3/other-sources" {}
 }
 
 phase "prepare" {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
 // Contents is what a place has of the backups of a cluster.
@@ -20,6 +21,8 @@ type Contents struct {
 	Backups   []Backup // newest first
 	Ranges    []Range  // of a continuous backup, the newest last
 	Err       error    // the place could not be read
+
+	copies []segmentCopy // also those that wait for the place
 }
 
 // OfCluster returns the backups that may be of the cluster with this ID; all if id is "".
@@ -29,16 +32,28 @@ func OfCluster(all []Backup, id string) []Backup {
 
 // ReadPlaces reads all places of the task's cluster at once.
 func ReadPlaces(ctx context.Context, l engine.Look) []Contents {
-	return lists.MapParallel(l.Cluster.Backups, func(p engine.BackupPlace) Contents {
-		start := time.Now()
-		found, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
-		var ranges []Range
-		if err == nil {
-			ranges, err = readRanges(ctx, l, p, found)
-		}
-		if errors.Is(err, context.DeadlineExceeded) {
-			err = engine.Tag(fmt.Errorf("backup destination %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
-		}
-		return Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Ranges: ranges, Err: err}
-	})
+	return lists.MapParallel(l.Cluster.Backups, func(p engine.BackupPlace) Contents { return readPlace(ctx, l, p) })
+}
+
+func readPlace(ctx context.Context, l engine.Look, p engine.BackupPlace) Contents {
+	start := time.Now()
+	c := Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p}
+	c.Backups, c.Err = List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
+	if c.Err == nil {
+		c.Err = c.readSegments(ctx, l)
+	}
+	if errors.Is(c.Err, context.DeadlineExceeded) {
+		c.Err = engine.Tag(fmt.Errorf("backup destination %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
+	}
+	return c
+}
+
+// readSegments sets the ranges that the place has with its Backups, and the copies.
+func (c *Contents) readSegments(ctx context.Context, l engine.Look) error {
+	waiting := listWaiting(l, c.Place) // before the listing, which then has those that are stored meanwhile
+	names, others, err := listSegmentFolder(ctx, l, c.Place)
+	c.Ranges = newRanges(c.Place, segment.ListRanges(names, listBases(c.Backups, c.Place.Name)), others)
+	stored := lists.Map(names, func(n segment.Name) segmentCopy { return segmentCopy{Name: n, place: c.Place.Name} })
+	c.copies = append(stored, waiting...)
+	return err
 }

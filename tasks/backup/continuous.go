@@ -52,7 +52,7 @@ func (r Recording) Run(ctx context.Context) error {
 		return errors.New("the inventory has no backup block, so there is no backup destination to record to")
 	}
 	o := recorder.Options{
-		Dir: filepath.Join(l.StateDir, "recorder", l.Cluster.Name), Version: l.Version, Look: r.Look, TakeBackup: r.TakeBackup,
+		Dir: locateRecorder(l.StateDir, l.Cluster.Name), Version: l.Version, Look: r.Look, TakeBackup: r.TakeBackup,
 		Report: func(e recorder.Event) {
 			r.Report(RecordingEvent{
 				Text: e.Text, IsProblem: e.Level == recorder.Problem, IsRecovery: e.Level == recorder.Recovered, IsFirstSegment: e.Level == recorder.Working,

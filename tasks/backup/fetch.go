@@ -128,8 +128,8 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 	return f, remember(file, f)
 }
 
-// sources is what one fetch chooses from.
-type sources struct {
+// fetchSources is what one fetch chooses from.
+type fetchSources struct {
 	holdings
 	look   engine.Look
 	args   fetchArgs
@@ -140,8 +140,8 @@ type sources struct {
 	unlisted, unlistedSegments error
 }
 
-func listSources(ctx context.Context, l engine.Look, a fetchArgs, dir fetchDir, places []engine.BackupPlace) sources {
-	s := sources{look: l, args: a, dir: dir, places: places}
+func listSources(ctx context.Context, l engine.Look, a fetchArgs, dir fetchDir, places []engine.BackupPlace) fetchSources {
+	s := fetchSources{look: l, args: a, dir: dir, places: places}
 	var all []Backup
 	var listing sync.WaitGroup // so a place that does not answer is waited for only once
 	listing.Go(func() { all, s.unlisted = List(ctx, l, places, l.Cluster.Name) })
@@ -152,7 +152,7 @@ func listSources(ctx context.Context, l engine.Look, a fetchArgs, dir fetchDir, 
 	return s
 }
 
-func (s sources) fetchNamed(ctx context.Context) (fetched, error) {
+func (s fetchSources) fetchNamed(ctx context.Context) (fetched, error) {
 	a := s.args
 	c, err := choose(s.backups, a.Name, s.wanted)
 	if err != nil {
@@ -171,7 +171,7 @@ func (s sources) fetchNamed(ctx context.Context) (fetched, error) {
 }
 
 // fetchAgain loads the backup that a plan has shown.
-func (s sources) fetchAgain(ctx context.Context, planned fetched) (fetched, error) {
+func (s fetchSources) fetchAgain(ctx context.Context, planned fetched) (fetched, error) {
 	c, err := chooseNamed(s.backups, planned.Name)
 	if err != nil {
 		return fetched{}, s.explain(ctx, err)
@@ -183,7 +183,7 @@ func (s sources) fetchAgain(ctx context.Context, planned fetched) (fetched, erro
 	return s.fetchChosen(ctx, c)
 }
 
-func (s sources) fetchChosen(ctx context.Context, c choice) (fetched, error) {
+func (s fetchSources) fetchChosen(ctx context.Context, c choice) (fetched, error) {
 	f, err := s.dir.fetch(ctx, s.look, s.places, c)
 	if err != nil {
 		return fetched{}, withOlder(err, s.backups, c.copies[0])
@@ -191,7 +191,7 @@ func (s sources) fetchChosen(ctx context.Context, c choice) (fetched, error) {
 	return f, nil
 }
 
-func (s sources) explain(ctx context.Context, err error) error {
+func (s fetchSources) explain(ctx context.Context, err error) error {
 	return explainChoice(ctx, s.look, s.args, s.places, s.backups, s.unlisted, err)
 }
 

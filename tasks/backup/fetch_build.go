@@ -38,7 +38,7 @@ type built struct {
 }
 
 // fetchMoment returns the snapshot that the argument at asks for.
-func (s sources) fetchMoment(ctx context.Context) (f fetched, err error) {
+func (s fetchSources) fetchMoment(ctx context.Context) (f fetched, err error) {
 	m, err := parseMoment(s.args.At)
 	if err != nil {
 		return f, err
@@ -72,7 +72,7 @@ func (s sources) fetchMoment(ctx context.Context) (f fetched, err error) {
 }
 
 // buildAgain builds the snapshot of a plan, whose file is gone.
-func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, error) {
+func (s fetchSources) buildAgain(ctx context.Context, planned fetched) (fetched, error) {
 	end := goal{moment: moment{revision: planned.Built.Revision}, lastPart: planned.Built.LastPart}
 	way := route{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end, allowsMismatch: planned.Built.Mismatch != ""}
 	f, err := s.build(ctx, target{routes: []route{way}})
@@ -87,7 +87,7 @@ func (s sources) buildAgain(ctx context.Context, planned fetched) (fetched, erro
 }
 
 // build returns the snapshot of the first route that works. One that contradicts a recorded hash is the last resort.
-func (s sources) build(ctx context.Context, t target) (fetched, error) {
+func (s fetchSources) build(ctx context.Context, t target) (fetched, error) {
 	var failures []error
 	for _, way := range t.routes {
 		f, failed := s.follow(ctx, way)
@@ -119,7 +119,7 @@ const mostFailuresShown = 3
 const mostMismatches = 3
 
 // follow returns the snapshot from the first base that works, or nil, and the errors of the others that were tried.
-func (s sources) follow(ctx context.Context, way route) (_ *fetched, failures []error) {
+func (s fetchSources) follow(ctx context.Context, way route) (_ *fetched, failures []error) {
 	mismatches := 0
 	for _, base := range way.bases {
 		f, err := s.buildFrom(ctx, way, base)
@@ -141,7 +141,7 @@ func (s sources) follow(ctx context.Context, way route) (_ *fetched, failures []
 }
 
 // findLastGood returns the highest revision that the failed attempts or a shorter route reach; zero if none does.
-func (s sources) findLastGood(ctx context.Context, failures []error, shorter []route) (last edge) {
+func (s fetchSources) findLastGood(ctx context.Context, failures []error, shorter []route) (last edge) {
 	noteBreaks := func(failures []error) {
 		for _, err := range failures {
 			if broken, ok := errors.AsType[*brokenChain](err); ok && broken.lastGood.revision > last.revision {
@@ -175,7 +175,7 @@ func (e *brokenChain) Error() string {
 }
 
 // buildFrom leaves only the snapshot. The decrypted backup and records are removed.
-func (s sources) buildFrom(ctx context.Context, way route, base segment.Base) (fetched, error) {
+func (s fetchSources) buildFrom(ctx context.Context, way route, base segment.Base) (fetched, error) {
 	scratch, err := os.MkdirTemp(string(s.dir), "building-")
 	if err != nil {
 		return fetched{}, err
@@ -216,7 +216,7 @@ func (s sources) buildFrom(ctx context.Context, way route, base segment.Base) (f
 }
 
 // fetchBase loads a backup into scratch, unless another plan has left it.
-func (s sources) fetchBase(ctx context.Context, base segment.Base, scratch fetchDir) (fetched, error) {
+func (s fetchSources) fetchBase(ctx context.Context, base segment.Base, scratch fetchDir) (fetched, error) {
 	c, err := chooseNamed(s.backups, base.Name)
 	if err != nil {
 		return fetched{}, err
@@ -229,7 +229,7 @@ func (s sources) fetchBase(ctx context.Context, base segment.Base, scratch fetch
 
 // fetchRecords writes the records that follow the backup of f to a new file, and adds what it has found to f.
 // It returns the ends of the collector.
-func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path string) (ends map[int64]time.Time, err error) {
+func (s fetchSources) fetchRecords(ctx context.Context, way route, f *fetched, path string) (ends map[int64]time.Time, err error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
@@ -249,6 +249,9 @@ func (s sources) fetchRecords(ctx context.Context, way route, f *fetched, path s
 	}
 	for _, problem := range problems {
 		f.Notes = append(f.Notes, "not needed, or read from another copy: "+problem)
+	}
+	if isOnlyWaiting(r.copies, way.chain, c.found.revision) {
+		f.Notes = append(f.Notes, "the last segments are in no destination yet, and were read from the recorder's directory on this machine")
 	}
 	if doubt := c.describeUnsure(); doubt != "" {
 		f.Doubts = append(f.Doubts, doubt)

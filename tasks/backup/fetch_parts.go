@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"os"
 	"slices"
 
 	"filippo.io/age"
@@ -22,30 +24,30 @@ import (
 // segmentCopy is a segment in one place.
 type segmentCopy struct {
 	segment.Name
-	place string
+	place   string
+	waitsAt string // its path on this machine, if a recorder has yet to store it in the place
 }
 
-// listCopies returns the segments of all places by their first part, and of two with the same the longer first. The error
-// joins those of the places that did not answer.
+// listCopies returns the segments of all places, sorted. The error joins those of the places that did not answer.
 func listCopies(ctx context.Context, l engine.Look, places []engine.BackupPlace) (all []segmentCopy, err error) {
-	type listing struct {
-		names []segment.Name
-		err   error
-	}
-	listings := lists.MapParallel(places, func(p engine.BackupPlace) listing {
-		names, err := listSegments(ctx, l, p)
-		return listing{names, err}
+	listings := lists.MapParallel(places, func(p engine.BackupPlace) Contents {
+		c := Contents{Place: p}
+		c.Err = c.readSegments(ctx, l)
+		return c
 	})
-	for i, found := range listings {
-		err = errors.Join(err, found.err)
-		for _, n := range found.names {
-			all = append(all, segmentCopy{n, places[i].Name})
-		}
+	for _, found := range listings {
+		err = errors.Join(err, found.Err)
+		all = append(all, found.copies...)
 	}
+	return sortCopies(dropForeign(all)), err
+}
+
+// sortCopies sorts segments by their first part, and of two with the same the longer first.
+func sortCopies(all []segmentCopy) []segmentCopy {
 	slices.SortStableFunc(all, func(a, b segmentCopy) int {
 		return cmp.Or(cmp.Compare(a.FirstPart, b.FirstPart), cmp.Compare(b.LastPart, a.LastPart))
 	})
-	return all, err
+	return all
 }
 
 // partReader reads a chain once. It must be closed.
@@ -104,7 +106,8 @@ func (r *partReader) read(ctx context.Context) error {
 // canContinue reports whether a copy has parts that follow without a missing revision. The part with the backup's own
 // revision is among them, since it proves that both are of one history.
 func (r *partReader) canContinue(c segmentCopy) bool {
-	isLost := r.failed[c] || (r.opened[c.place] != nil && r.opened[c.place].err != nil)
+	isAway := c.waitsAt == "" && r.opened[c.place] != nil && r.opened[c.place].err != nil
+	isLost := r.failed[c] || isAway
 	isNext := c.LastPart > r.lastPart && c.After <= r.reached && r.reached <= c.Last
 	return c.Chain == r.chain && isNext && !isLost
 }
@@ -112,13 +115,7 @@ func (r *partReader) canContinue(c segmentCopy) bool {
 // readCopy returns the problem of the copy apart from the error of take.
 func (r *partReader) readCopy(ctx context.Context, c segmentCopy) (problem, err error) {
 	place := r.open(ctx, c.place)
-	if place.err != nil {
-		return place.err, nil
-	}
-	file, problem := place.Read(ctx, segmentFile(c.Name))
-	if errors.Is(problem, conn.ErrUnreachable) {
-		place.err = problem
-	}
+	file, problem := place.openCopy(ctx, c)
 	if problem != nil {
 		return problem, nil
 	}
@@ -141,6 +138,20 @@ func (r *partReader) readCopy(ctx context.Context, c segmentCopy) (problem, err 
 		}
 	}
 	return nil, nil
+}
+
+func (p *placeReader) openCopy(ctx context.Context, c segmentCopy) (io.ReadCloser, error) {
+	switch {
+	case c.waitsAt != "":
+		return os.Open(c.waitsAt)
+	case p.err != nil:
+		return nil, p.err
+	}
+	file, err := p.Read(ctx, segmentFile(c.Name))
+	if errors.Is(err, conn.ErrUnreachable) {
+		p.err = err
+	}
+	return file, err
 }
 
 func explainDecryption(err error, c segmentCopy, keys []age.Identity) error {

@@ -23,6 +23,7 @@ import (
 //     never takes the place of a tried one.
 //   - The same holds for those that are empty or much smaller: see markSmall. The last good one before
 //     these, and the first of them, stay until the cluster loses most of its keys again.
+//   - Those from before a loss of writes stay until the operator has accepted that loss.
 //   - Those of the last hour that were stored after the snapshot of stored was taken stay: their runs
 //     may not have ended.
 //   - Those that are newer than stored stay and use up no count. If the clock was wrong at one backup,
@@ -53,7 +54,11 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 			kept[some[0].Name] = true
 		}
 	}
+	loss := listStoredBreaks(counted).FindLoss(stored.ClusterID)
 	for _, b := range counted {
+		if loss != nil && !b.Taken.After(loss.Time) {
+			kept[b.Name] = true
+		}
 		if keep.Hourly == 0 && stored.Taken.Sub(b.Taken) < 24*time.Hour {
 			kept[b.Name] = true
 		}

@@ -4,7 +4,11 @@
 // see store. Begin reading at Record.
 package backup
 
-import "time"
+import (
+	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
 
 // Format is the version of the record's format.
 const Format = 1
@@ -27,6 +31,10 @@ type Record struct {
 	Kubernetes bool `json:"kubernetes"`
 	// HasAlarm says that a cluster with this data refuses writes. The first releases did not record it.
 	HasAlarm bool `json:"has_alarm,omitempty"`
+	// V2Keys is how many keys of the v2 API the cluster had, which no snapshot contains. The first releases did not record it.
+	V2Keys int `json:"v2_keys,omitempty"`
+	// Breaks says where the cluster has lost writes under this ID. Each record repeats them, so retention cannot hide a loss.
+	Breaks []sources.Break `json:"breaks,omitempty"`
 
 	Snapshot Sum `json:"snapshot"` // as etcd gave it
 	Object   Sum `json:"object"`   // as it is stored

@@ -69,5 +69,9 @@ func listBases(all []Backup, place string) (bases []segment.Base) {
 }
 
 func (b Backup) asBase() segment.Base {
-	return segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken}
+	base := segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken}
+	if len(b.Breaks) > 0 {
+		base.LastBreak = b.Breaks[len(b.Breaks)-1].Time
+	}
+	return base
 }

@@ -27,6 +27,7 @@ func Types() []*engine.Type {
 		Done(),
 		Fetch(),
 		recordedType(),
+		sourcesType(),
 	}
 }
 
@@ -39,14 +40,15 @@ func Store() *engine.Type {
 			"and checked. After an interrupted upload, the next attempt sends the same bytes again, and an S3 storage gets only the missing ones.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.KeepsBackups,
-		Observe: observeStore, Plan: planStore, Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,
+		Check: checkAcceptance, Observe: observeStore, Plan: planStore, Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,
 		Footprint: footprintOfStore,
 	})
 }
 
 type storeArgs struct {
-	Place    string `play:"place,required,nosecret" doc:"The backup destination: the name of a backup block in the inventory. If the block has a host, set on to that host."`
-	Snapshot string `play:"snapshot,required,abspath,nosecret" doc:"The snapshot on the machine that etcdplay runs on, with the file that etcd_snapshot_save has written next to it. If etcd_snapshot_trial has tested it there, the backup counts as verified."`
+	Place      string `play:"place,required,nosecret" doc:"The backup destination: the name of a backup block in the inventory. If the block has a host, set on to that host."`
+	Snapshot   string `play:"snapshot,required,abspath,nosecret" doc:"The snapshot on the machine that etcdplay runs on, with the file that etcd_snapshot_save has written next to it. If etcd_snapshot_trial has tested it there, the backup counts as verified."`
+	AcceptLoss string `play:"accept_loss,nosecret" doc:"A time, as etcdplay check prints it. The backup records that the writes which the cluster has lost up to then are given up." default:"no loss is accepted"`
 }
 
 type storeResults struct {
@@ -196,6 +198,10 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 		} else if s.Unreadable {
 			planned.Details = []engine.Detail{{Name: "warning", Value: "no key in identity_files can decrypt this backup; make sure that you have the private key for one of the recipients, and add its file"}}
 		}
+	}
+	if a.AcceptLoss != "" {
+		text := "the loss of writes up to " + a.AcceptLoss + ", so check stops reporting it, and retention may delete the backups that have them"
+		planned.Details = append(planned.Details, engine.Detail{Name: "accepts", Value: text})
 	}
 	if place.KubernetesFiles || p.Unknown["place"] {
 		planned.Unknown = append(planned.Unknown, "has_files", "files_problem")

@@ -42,6 +42,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err := writeObject(ctx, h.Look, w, file, r); err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
+	r.Breaks = findBreaks(ctx, h.Look, p, r, a.AcceptLoss)
 	r.Seconds, r.Stored = time.Since(h.Began).Seconds(), time.Now().UTC()
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -85,7 +86,7 @@ func makeRecord(l engine.Look, s storeState, p packed) Record {
 		Format: Format, Etcdplay: l.Version, Name: l.RunID, Cluster: l.Cluster.Name,
 		ClusterID: s.Record.ClusterID, MemberID: s.Record.MemberID, Taken: s.Record.TakenAt.UTC(), Revision: s.Record.Revision,
 		TotalKeys: s.Record.TotalKeys, Version: s.Record.Version, Server: s.Record.Server, Kubernetes: s.Record.Kubernetes, HasAlarm: len(s.Record.Alarms) > 0,
-		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files,
+		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files, V2Keys: s.Record.V2Keys,
 	}
 	if len(p.Recipients) > 0 {
 		r.File += ".age"

@@ -25,8 +25,8 @@ var codes = []Code{
 	{"several-clusters", "The endpoints belong to members of different clusters, which have different data.", ""},
 	{"no-quorum", "Half of the voters or more do not serve. The cluster accepts no writes.", "etcdInsufficientMembers"},
 	{"no-leader", "Enough voters run, but they have no leader, or are too slow to answer. The cluster accepts no writes.", "etcdNoLeader"},
-	{"data-went-back", "The cluster serves, but has lost writes that a backup or the database of a stopped member still has. " +
-		"Its members were started with old data, or without data.", ""},
+	{"data-went-back", "The cluster serves, but has lost writes that a backup, the continuous backup or the database of a stopped member still has. " +
+		"Its members were started with old data, or without data. The finding stays until you restore the data, or accept the loss.", ""},
 	{"data-differs", "Members have different data, so clients read different answers.", ""},
 	{"log-incomplete", "The leader was started with a WAL that had lost entries. Its database is intact, but a new member would receive only part of the data.", ""},
 	{"alarm-corrupt", "etcd has found members with different data. The cluster refuses writes until the alarm is disarmed.", ""},
@@ -72,6 +72,7 @@ var codes = []Code{
 	{"timer-off", "A timer of etcdplay is installed, but not active. Its playbook is not run.", ""},
 	{"timer-failed", "The last scheduled run has failed.", ""},
 	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or there is none.", ""},
+	{"history-changed", "The recorder of an earlier release has seen that the cluster did not continue its recorded history, so writes may be lost.", ""},
 	{"recording-stopped", "A continuous backup has stored nothing for three minutes: its recorder has stopped or lags, or cannot reach the destination.", ""},
 	{"recording-unusable", "The newest segments of a continuous backup cannot be restored, because they have no backup to begin with.", ""},
 	{"backups-unread", "A backup destination could not be read, so its backups could not be checked.", ""},

@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -72,6 +74,24 @@ func (f *fixture) moveMember(i int) {
 func (f *fixture) addBackup(revision int64) {
 	record := backup.Record{Name: "night", ClusterID: "c1", Revision: revision, Taken: now.Add(-time.Hour)}
 	f.Backups = []facts.Destination{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
+	f.listSources()
+}
+
+// listSources makes the account of the destinations.
+func (f *fixture) listSources() {
+	places := lists.Map(f.Backups, func(d facts.Destination) backup.Contents {
+		return backup.Contents{Backups: d.Backups, Ranges: d.Ranges}
+	})
+	f.Sources = backup.NewAccount(places, f.Now).List
+}
+
+// addBreak adds the backup night, and a later one of a history that has begun with empty disks.
+func (f *fixture) addBreak(b sources.Break) {
+	f.addBackup(30)
+	b.ClusterID, b.Revision, b.Time = "c1", 30, now.Add(-time.Hour)
+	b.FoundRevision, b.Found = 1, now.Add(-time.Minute)
+	record := backup.Record{Name: "empty", ClusterID: "c1", Revision: 1, Taken: b.Found, Breaks: []sources.Break{b}}
+	f.Backups[0].Backups = append(f.Backups[0].Backups, backup.Backup{State: backup.Complete, Record: record})
 }
 
 // addRecording adds a range of a continuous backup that has ended a minute later than the one before it. With an empty
@@ -420,6 +440,19 @@ func TestDiagnosis(t *testing.T) {
 			},
 		},
 		"the recorder has seen writes after the survey": {change: func(f *fixture) { f.addBackup(30); f.addRecording("night", 70000) }},
+		"an emptied cluster has passed its old revision": {
+			change: func(f *fixture) { f.addBreak(sources.Break{}) }, want: "restore-v3 snapshot=night even_if_healthy=true",
+		},
+		"an emptied cluster has lost its quorum too": {
+			change: func(f *fixture) {
+				d := f.cutPower()
+				damage(d[0])
+				damage(d[1])
+				f.addBreak(sources.Break{})
+			},
+			want: "restore-v3 snapshot=night",
+		},
+		"the loss is accepted": {change: func(f *fixture) { f.addBreak(sources.Break{IsAccepted: true}) }},
 		"the backup is too new for a program": {
 			members: 1, want: "program a",
 			change: func(f *fixture) {
@@ -527,6 +560,7 @@ func TestDiagnosis(t *testing.T) {
 				f = withData(c.members)
 			}
 			c.change(&f)
+			f.listSources()
 			r := judge(f.Facts)
 			var got, tried []string
 			for {

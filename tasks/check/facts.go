@@ -59,6 +59,7 @@ func (f Facts) toInternal() facts.Facts {
 		InventoryHosts: f.InventoryHosts, Hosts: lists.Map(f.Hosts, HostFacts.toInternal), Strays: f.Strays, Move: f.Move,
 		Backups: lists.Map(f.Backups, facts.NewDestination), LostSpares: f.LostSpares, Runs: f.Runs, LeftHooks: f.LeftHooks,
 		Timers: f.Timers, Rejoining: f.Rejoining, RenewalVars: f.RenewalVars, Naming: f.Naming, Now: f.Now,
+		Sources: backup.NewAccount(f.Backups, f.Now).List,
 	}
 }
 

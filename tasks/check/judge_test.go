@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/factstest"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/flaws"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 var now = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
@@ -557,6 +558,10 @@ func TestJudge(t *testing.T) {
 			change: func(f *fixture) { f.addRange(backup.Range{From: now.Add(-time.Hour), Until: now}) },
 			want:   "warning recording-unusable cluster", cause: "no backup is among them", command: "etcdplay run backup",
 		},
+		"an earlier release has recorded a break": {
+			change: func(f *fixture) { f.addBreak(sources.Break{IsUnconfirmed: true}) },
+			want:   "warning history-changed cluster", cause: "may have lost writes",
+		},
 		"unread backups": {
 			change: func(f *fixture) { f.addBackups("offsite", 0, errors.New("bucket x: 503\nslow down")) },
 			want:   "warning backups-unread cluster", cause: "Backups could not be read: bucket x: 503 slow down.", command: "etcdplay backups",
@@ -570,6 +575,7 @@ func TestJudge(t *testing.T) {
 				f = healthy(c.members)
 			}
 			c.change(&f)
+			f.listSources()
 			r := judge(f.Facts)
 			var got []string
 			for _, found := range r.Findings {

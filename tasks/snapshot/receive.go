@@ -36,6 +36,7 @@ type Record struct {
 	MemberID  string    `json:"member_id"`
 	Server    string    `json:"server"` // the version of the member's etcd
 	TakenAt   time.Time `json:"taken_at"`
+	V2Keys    int       `json:"v2_keys,omitempty"` // that the cluster had, and the snapshot lacks
 	Contents
 }
 
@@ -48,6 +49,7 @@ type saveRequest struct {
 	Source source `json:"source"`
 	Path   string `json:"path"`
 	Run    string `json:"run"`
+	V2Keys int    `json:"v2_keys,omitempty"` // for the record
 	// Patience is how long the member may send nothing; zero means any time.
 	Patience time.Duration `json:"patience,omitempty"`
 	// LineTrial is the time after which a slow transfer begins again, compressed; zero means never.
@@ -91,7 +93,7 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 	}
 	r = Record{
 		Format: recordFormat, Run: q.Run, Path: q.Path, Endpoint: q.Source.Endpoint, Server: st.Version, TakenAt: time.Now().UTC(),
-		ClusterID: fmt.Sprintf("%x", st.Header.ClusterId), MemberID: fmt.Sprintf("%x", st.Header.MemberId),
+		ClusterID: fmt.Sprintf("%x", st.Header.ClusterId), MemberID: fmt.Sprintf("%x", st.Header.MemberId), V2Keys: q.V2Keys,
 	}
 	part, final := root.Path(q.partPath()), root.Path(q.Path)
 	defer os.Remove(part) // after success it no longer exists

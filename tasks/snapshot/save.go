@@ -244,7 +244,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 			return r, definiteIfAnswered(err)
 		}
 	}
-	r, err := saveFirst(ctx, h.Look, a, s.Members, save)
+	r, err := saveFirst(ctx, h.Look, a, s, save)
 	if err == nil && r.Size >= memo.Large {
 		noteChecked(h.Look, memo.Stamp(ctx, h.Host, a.Path), r.Contents)
 	}

@@ -98,14 +98,15 @@ func isFileError(err error) bool {
 }
 
 // saveFirst saves the first member that can be saved. The error is that of the last one.
-func saveFirst(ctx context.Context, l engine.Look, a saveArgs, members []memberToSave, save func(context.Context, saveRequest) (Record, error)) (r Record, err error) {
+func saveFirst(ctx context.Context, l engine.Look, a saveArgs, s saveState, save func(context.Context, saveRequest) (Record, error)) (r Record, err error) {
+	members := s.Members
 	for i, m := range members {
 		from, serr := sourceOf(ctx, l, m.Endpoint)
 		if serr != nil {
 			return r, engine.Definite(serr)
 		}
 		l.Say("saving a snapshot of %s", m)
-		q := saveRequest{Source: from, Path: a.Path, Run: l.RunID}
+		q := saveRequest{Source: from, Path: a.Path, Run: l.RunID, V2Keys: s.V2Keys}
 		last := i == len(members)-1
 		if !last {
 			q.Patience = patience

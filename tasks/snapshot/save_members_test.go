@@ -70,12 +70,12 @@ func TestSaveFirst(t *testing.T) {
 	}
 	members := []memberToSave{{Endpoint: "http://hung:2379"}, {Endpoint: s.client}}
 	a := saveArgs{Path: filepath.Join(t.TempDir(), "backup.db")}
-	r, err := saveFirst(within(t, 30*time.Second), l, a, members, save)
+	r, err := saveFirst(within(t, 30*time.Second), l, a, saveState{Members: members}, save)
 	if err != nil || r.Endpoint != s.client || tried != 2 {
 		t.Errorf("got %+v, %v after %d attempts, %q", r, err, tried, said)
 	}
 	tried, a.Path = 0, filepath.Join(t.TempDir(), "none", "backup.db")
-	if _, err := saveFirst(within(t, 30*time.Second), l, a, members[1:], save); !isFileError(err) || tried != 1 {
+	if _, err := saveFirst(within(t, 30*time.Second), l, a, saveState{Members: members[1:]}, save); !isFileError(err) || tried != 1 {
 		t.Errorf("without the directory: got %v after %d attempts, want %v", err, tried, fs.ErrNotExist)
 	}
 }

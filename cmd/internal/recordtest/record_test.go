@@ -40,6 +40,7 @@ func TestRecording(t *testing.T) {
 		{"restored-by-hand", sandbox.Options{}, restoreByHand},
 		{"large-revisions", sandbox.Options{Members: 1}, deleteManyKeys},
 		{"corrupt-member", sandbox.Options{}, corruptMember},
+		{"emptied", sandbox.Options{}, emptyDisks},
 		{"secured", sandbox.Options{TLS: true, Auth: true}, changeCredentials},
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -202,7 +203,7 @@ func restoreByHand(c *cluster) {
 	c.awaitRestorable()
 	c.endHistory()
 	c.restoreSnapshot(snapshot)
-	c.awaitNotice("failure", "the cluster's history changed")
+	c.awaitNotice("failure", "the cluster lost recorded writes")
 	c.beginHistory()
 	if now := c.readHeader().ClusterId; now != id {
 		c.t.Fatalf("the restore has changed the ID from %x to %x", id, now)
@@ -218,7 +219,7 @@ func restoreByHand(c *cluster) {
 	r = c.startRecorder("state")
 	c.awaitNotice("failure", "has other changes than were recorded")
 	c.finish(r)
-	c.expectChains("disk", "start", "history", "history")
+	c.expectChains("disk", "start", "lost", "lost")
 }
 
 func changeCredentials(c *cluster) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
@@ -55,6 +57,9 @@ func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) err
 	if r.breach == nil {
 		r.breach = findBreach(r.spool.read(), m.session.Cluster.ID, now)
 	}
+	if r.breach != nil && r.breach.cause == segment.OtherHistory {
+		return r.confirmLoss(m, *r.breach)
+	}
 	if r.breach != nil {
 		if err := r.beginChain(m.session.Cluster.ID, now); err != nil {
 			return err
@@ -66,6 +71,9 @@ func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) err
 	}
 	err = r.follow(ctx, l, m, now, onRecording)
 	if found, isBreach := errors.AsType[breach](err); isBreach {
+		if found.cause == segment.OtherHistory {
+			return r.confirmLoss(m, found)
+		}
 		r.breach = &found
 		return errMoved
 	}
@@ -73,6 +81,23 @@ func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) err
 		r.avoided = m.ID
 	}
 	return fmt.Errorf("watching %s: %w", m.Label(), err)
+}
+
+// confirmLoss is for a member that does not continue the recorded history. Its own data may be wrong, so the chain ends only
+// when a quorum agrees, or no other member can be asked.
+func (r *recorder) confirmLoss(m member, found breach) error {
+	r.breach = nil
+	r.diverged = lists.AppendNew(r.diverged, m.ID)
+	hasQuorum := len(r.diverged) >= world.Quorum(m.session.Cluster.Budget().Voters)
+	if hasQuorum || len(r.listUndiverged(m.session)) == 0 {
+		r.breach, r.diverged = &breach{segment.LostWrites, found.detail}, nil
+	}
+	return errMoved
+}
+
+// listUndiverged returns the members that may continue the recorded history, the best first.
+func (r *recorder) listUndiverged(s *etcd.Session) []member {
+	return lists.Filter(rankMembers(s, r.avoided), func(m member) bool { return !slices.Contains(r.diverged, m.ID) })
 }
 
 // findMember also asks the members that were seen last, since the inventory's may all have been replaced.
@@ -88,6 +113,9 @@ func (r *recorder) findMember(ctx context.Context, l engine.Look) (member, error
 		return member{}, err
 	}
 	r.endpoints = listEndpoints(session)
+	if undiverged := r.listUndiverged(session); len(undiverged) > 0 {
+		return undiverged[0], nil
+	}
 	return chooseMember(session, r.avoided)
 }
 

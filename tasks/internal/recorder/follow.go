@@ -208,6 +208,7 @@ func (f *following) settleProbes() {
 			f.next.Compacted = p.oldest
 			f.part.Add(segment.AppendNumbers(nil, segment.CompactionKind, segment.Compaction{Revision: p.oldest, Since: p.since}))
 		}
+		f.diverged = nil
 		f.onRecording()
 	}
 }

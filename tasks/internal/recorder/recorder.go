@@ -106,6 +106,7 @@ type recorder struct {
 	endpoints []string  // of the members that were seen last
 	watched   string    // the ID of the member that was watched last
 	avoided   string    // the ID of the member whose watch has failed last
+	diverged  []string  // the IDs of the members that have not continued the chain, since the last one that has
 	nextHash  time.Time
 	leases    leases
 	obstacle  obstacle // zero while revisions arrive

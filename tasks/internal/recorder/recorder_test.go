@@ -93,7 +93,7 @@ func TestOtherHistory(t *testing.T) {
 			last := r.ranges()[0].Last
 			r.put("after")
 			r.start()
-			r.expectCauses(segment.Started, segment.OtherHistory)
+			r.expectCauses(segment.Started, segment.LostWrites)
 			if got := r.ranges()[0].Last; got != last {
 				t.Errorf("the old chain went on from revision %d to %d", last, got)
 			}

@@ -73,13 +73,20 @@ func openSpool(dir string, destinations []Destination) (s *spool, err error) {
 	return s, nil
 }
 
-func (s *spool) load(destinations []Destination) error {
+func (s *spool) readPosition() error {
 	text, err := os.ReadFile(filepath.Join(s.dir, positionFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if json.Unmarshal(text, &s.position) != nil {
 		s.position = position{} // a new chain needs nothing of the old one
+	}
+	return nil
+}
+
+func (s *spool) load(destinations []Destination) error {
+	if err := s.readPosition(); err != nil {
+		return err
 	}
 	for _, d := range destinations {
 		if err := os.MkdirAll(s.locate(d.Name), 0o700); err != nil {
@@ -178,6 +185,23 @@ func (s *spool) list(destination string) ([]spooled, error) {
 	defer s.mu.Unlock()
 	parts, err := s.readParts(destination)
 	return slices.DeleteFunc(parts, s.isUnfinished), err
+}
+
+// ListWaiting returns the parts in a recorder's directory that a destination has not got yet, by their paths. The recorder
+// may be running, so a file may be gone when it is opened: the destination has it then.
+func ListWaiting(dir, destination string) map[string]segment.Name {
+	waiting := map[string]segment.Name{}
+	s := &spool{dir: dir}
+	if s.readPosition() != nil {
+		return waiting
+	}
+	parts, _ := s.list(destination) // most machines have no recorder
+	for _, p := range parts {
+		if !p.isStored {
+			waiting[p.path] = p.Name
+		}
+	}
+	return waiting
 }
 
 func (s *spool) readParts(destination string) (parts []spooled, err error) {

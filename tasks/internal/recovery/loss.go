@@ -23,7 +23,7 @@ func (v view) countLoss(a Action, m *Machine) int64 {
 }
 
 func (v view) countLossOfNewCluster(source *Machine) int64 {
-	if v.serves || source.Copy.Revision == 0 {
+	if v.serves || source.Copy.Revision == 0 || v.has(hasLostWrites) {
 		return uncounted
 	}
 	highest := world.FindReach(v.listDatabases()).Highest
@@ -35,12 +35,14 @@ func (v view) countLossOfNewCluster(source *Machine) int64 {
 	return world.LostRevisions(highest, source.Copy.Revision)
 }
 
+func hasLostWrites(m *Machine) bool { return m.HasLostWrites }
+
 // isBackupNewer reports whether a cluster without a quorum loses less with its backup than with its best database.
 func (v view) isBackupNewer() bool {
 	if v.survivor == nil {
 		return false
 	}
-	return v.has(func(m *Machine) bool {
+	return v.has(hasLostWrites) || v.has(func(m *Machine) bool {
 		if m.Role != Backup {
 			return false
 		}
@@ -51,7 +53,7 @@ func (v view) isBackupNewer() bool {
 
 // hasNewerDatabase reports whether a cluster without a quorum can be recovered from a database newer than the backup.
 func (v view) hasNewerDatabase(backup *Machine) bool {
-	if v.survivor == nil {
+	if v.survivor == nil || backup.HasLostWrites {
 		return false
 	}
 	return v.survivor.Copy.Revision > backup.Copy.Revision && v.maySurvive(v.survivor).OK()

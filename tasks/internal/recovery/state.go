@@ -45,6 +45,7 @@ type Machine struct {
 	Disconnected      bool // etcd runs, and gets no connection to other members
 	Advances          bool // etcd does not serve yet, and was seen to get ahead, as with a snapshot from the leader
 	RestartedInVain   bool // a restart has not helped, and nothing has changed since
+	HasLostWrites     bool // it is a backup of the history that the members have lost, so their revisions say nothing
 	Diverged          bool // its data may have writes that are in no other history
 	NeedsInspection   bool // the true data may be elsewhere on the host, or a trial shows that no new member would run there
 }
@@ -147,11 +148,11 @@ func (s State) findProgress() (revision int64, applied uint64) {
 	return revision, applied
 }
 
-// IsAhead reports whether a cluster that serves has a lower revision than the machine's copy. A majority of its
+// IsAhead reports whether a cluster that serves lacks writes of the machine's copy. A majority of its
 // members has then started on old data, or on none.
 func (s State) IsAhead(m *Machine) bool {
 	revision, _ := s.findProgress()
-	return m.Copy.Readable && m.Copy.Revision > revision && s.hasQuorum()
+	return m.Copy.Readable && (m.Copy.Revision > revision || m.HasLostWrites) && s.hasQuorum()
 }
 
 // canCatchUp reports whether a member that is ahead can simply start: the cluster has all entries of its

@@ -24,7 +24,8 @@ type Cause string
 const (
 	Started      Cause = "start"     // it had no earlier chain
 	Compacted    Cause = "compacted" // a compaction has removed revisions that it had not read
-	OtherHistory Cause = "history"   // the cluster has other revisions than were recorded, as after a restore
+	OtherHistory Cause = "history"   // a member has other revisions than were recorded. Only earlier releases began a chain for that
+	LostWrites   Cause = "lost"      // a quorum has other revisions than were recorded
 	OtherCluster Cause = "cluster"   // the cluster has another ID
 	Behind       Cause = "behind"    // to catch up would have stalled the cluster's writes
 	Unrecordable Cause = "revision"  // one revision was too large, or a serving member has repeatedly failed to send it
@@ -39,6 +40,8 @@ func (c Cause) Describe() string {
 		return "a compaction removed revisions before they were recorded"
 	case OtherHistory:
 		return "the cluster's history changed, as after a restore"
+	case LostWrites:
+		return "the cluster lost recorded writes, as after a start on old or empty disks"
 	case OtherCluster:
 		return "the cluster got another ID, as after a restore"
 	case Behind:

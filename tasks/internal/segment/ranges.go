@@ -12,6 +12,7 @@ type Base struct {
 	ClusterID string
 	Revision  int64
 	Taken     time.Time
+	LastBreak time.Time // when the history before its own has ended; zero if none is known
 }
 
 // Range is a stretch of a chain in which no revision is missing. Everything from its first base to its end can be restored.
@@ -107,7 +108,7 @@ func findBases(chain []Name, bases []Base) (own []Base) {
 	}
 	for _, b := range bases {
 		isMeanwhile := !b.Taken.Before(from.Add(-takenBefore)) && !b.Taken.After(until.Add(takenAfter))
-		if b.ClusterID == chain[0].ClusterID && isMeanwhile {
+		if b.ClusterID == chain[0].ClusterID && isMeanwhile && until.After(b.LastBreak) {
 			own = append(own, b)
 		}
 	}

@@ -26,13 +26,10 @@ func (j *judge) classify() recovery.State {
 			s.Machines = append(s.Machines, j.classifyMember(m))
 		}
 	}
-	if b := j.findBackup(); b != nil {
-		machine := &recovery.Machine{Role: recovery.Backup, Host: recovery.Absent, Copy: world.Remains{Readable: true}}
-		if b.ClusterID == j.ID { // else its revision is of another history
-			machine.Copy.Revision = b.Revision
-			if r := j.findRecording(b); r != nil {
-				machine.Copy.Revision = r.LastRevision
-			}
+	if source := j.findSource(); source != nil {
+		machine := &recovery.Machine{Role: recovery.Backup, Host: recovery.Absent, Copy: world.Remains{Readable: true}, HasLostWrites: j.hasLostWrites()}
+		if source.ClusterID == j.ID { // else its revision is of another history
+			machine.Copy.Revision = source.Revision
 		}
 		s.Machines = append(s.Machines, machine)
 	}

@@ -106,7 +106,7 @@ func JudgeEphemeralData(f facts.Facts) *Diagnosis {
 
 // ChooseFocus says where the answers of the members, and the backups, call for a closer look.
 func ChooseFocus(f facts.Facts) facts.Focus {
-	withoutHosts := facts.Facts{Examination: f.Examination, Client: f.Client, Backups: f.Backups, Now: f.Now}
+	withoutHosts := facts.Facts{Examination: f.Examination, Client: f.Client, Sources: f.Sources, Now: f.Now}
 	j := &judge{Diagnosis: Diagnosis{Facts: withoutHosts, ID: f.Cluster.ID}, members: f.Cluster.Members}
 	s := j.classify()
 	focus := facts.Focus{AllHosts: j.hasOtherBackup() || slices.ContainsFunc(s.Machines, s.IsAhead)}

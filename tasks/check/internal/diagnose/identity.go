@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -82,20 +83,27 @@ func (j *judge) hasForeignDatabase(h *facts.Host) bool { return h.Outline() != n
 
 // findNewestBackup returns the newest good backup of the cluster with this ID, or with "" of any. It
 // was complete before the check began. Nil if there is none.
-func (j *judge) findNewestBackup(id string) (newest *backup.Backup) {
-	for _, place := range j.Backups {
-		b := backup.NewestGood(backup.OfCluster(place.Backups, id), j.Now)
-		if b != nil && b.Taken.Before(j.Now) && (newest == nil || b.Taken.After(newest.Taken)) {
-			newest = b
-		}
-	}
-	return newest
+func (j *judge) findNewestBackup(id string) *sources.Source {
+	return j.Sources.Filter(func(s sources.Source) bool { return j.isEarlierBackup(s) && s.MayBeOf(id) }).FindEnd()
 }
 
-// findBackup returns the one that a restore would take; nil if there is none.
-func (j *judge) findBackup() *backup.Backup {
-	return cmp.Or(j.findNewestBackup(j.ID), j.findNewestBackup(""))
+func (j *judge) isEarlierBackup(s sources.Source) bool {
+	return s.Kind == sources.Backup && s.End.Before(j.Now)
 }
+
+// findSource returns the one that a restore would take; nil if there is none. A cluster with a quorum was asked before the
+// destinations, so a recording may seem to be ahead of it. That counts only if a loss is proved.
+func (j *judge) findSource() *sources.Source {
+	if j.HasQuorum() && !j.hasLostWrites() {
+		present := j.Sources.PresentHistory(j.ID)
+		isGivenUp := func(s sources.Source) bool { return s.ClusterID == j.ID && j.Sources.HistoryOf(s) != present }
+		return j.Sources.Filter(func(s sources.Source) bool { return j.isEarlierBackup(s) && !isGivenUp(s) }).Choose(j.ID)
+	}
+	return j.Sources.Choose(j.ID)
+}
+
+// hasLostWrites reports whether a source has writes that the cluster has lost, and that nobody has given up.
+func (j *judge) hasLostWrites() bool { return j.Sources.FindLost(j.ID) != nil }
 
 // listMembers returns the members, each with its host as far as addresses or data show it. If no member
 // answers, the list is that of the data that goes furthest, or else the inventory's.

@@ -71,30 +71,3 @@ func (j *judge) judgeRecording() {
 		j.add(Warning, "recording-unusable", wholeCluster, RecordingUnusable{unusable}).show(j.newRemedy(LosesNothing, "backup"))
 	}
 }
-
-// findRecording returns the range of a continuous backup that goes furthest beyond a backup; nil if none does. It is also
-// nil beside a quorum: the cluster was asked before the destinations, so a recorder may seem to be ahead of it.
-func (j *judge) findRecording(b *backup.Backup) (furthest *backup.Range) {
-	if b == nil || j.HasQuorum() {
-		return nil
-	}
-	revision := b.Revision
-	for _, d := range j.Backups {
-		r := backup.NewestRestorable(d.Ranges, b.ClusterID)
-		if r != nil && r.LastRevision > revision && r.Until.After(b.Taken) {
-			furthest, revision = r, r.LastRevision
-		}
-	}
-	return furthest
-}
-
-// nameEnd returns the value of the variable at for the end of a range. That is latest unless later revisions are
-// recorded, which cannot be restored.
-func (j *judge) nameEnd(end *backup.Range) string {
-	for _, d := range j.Backups {
-		if slices.ContainsFunc(d.Ranges, func(r backup.Range) bool { return r.Until.After(end.Until) && r.LastRevision != end.LastRevision }) {
-			return fmt.Sprint(end.LastRevision)
-		}
-	}
-	return "latest"
-}

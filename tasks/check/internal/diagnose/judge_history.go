@@ -1,12 +1,15 @@
 package diagnose
 
 import (
+	"cmp"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+	"slices"
 )
 
 // A cluster can serve and have lost writes: a majority of its members has started on old copies of
-// their data, or on none. A member that is down, or a backup, then has a higher revision than the cluster.
+// their data, or on none. A member that is down then has a higher revision than the cluster, or the sources have a break.
 
 // judgeHistory finds the database or the backup that has the most writes that the cluster lacks.
 func (j *judge) judgeHistory() {
@@ -15,16 +18,33 @@ func (j *judge) judgeHistory() {
 	}
 	j.judgeOrigin()
 	j.judgeLeaderWAL()
+	j.judgeUnconfirmedBreaks()
 	for _, s := range j.steps.Select(nil, recovery.Recover, recovery.Restore) {
 		m := s.On[0]
 		if !j.state.IsAhead(m) {
 			continue
 		}
-		p := DataWentBack{Host: m.Member.Host, Revision: m.Copy.Revision}
+		p := DataWentBack{Host: m.Member.Host, Revision: m.Copy.Revision, Break: j.Sources.FindLoss(j.ID)}
 		if m.Role == recovery.Backup {
-			p.Backup = j.findBackup()
+			p.Source = j.findSource()
+			p.Break = cmp.Or(p.Break, &sources.Break{Time: p.Source.End})
 		}
-		j.offerSteps(j.add(Critical, "data-went-back", wholeCluster, p), []recovery.Step{s})
+		f := j.add(Critical, "data-went-back", wholeCluster, p)
+		if p.Break != nil && j.Sources.IsVague(*p.Break) {
+			s.Doubt = cmp.Or(s.Doubt, recovery.Older)
+			f.require(NeedData)
+		}
+		j.offerSteps(f, []recovery.Step{s})
+	}
+}
+
+// judgeUnconfirmedBreaks only warns, because for earlier releases a new backup has accepted a loss.
+func (j *judge) judgeUnconfirmedBreaks() {
+	for _, b := range slices.Backward(j.Sources.Breaks) {
+		if b.ClusterID == j.ID && b.IsUnconfirmed && !b.IsAccepted {
+			j.add(Warning, "history-changed", wholeCluster, HistoryChanged{b})
+			return
+		}
 	}
 }
 
@@ -55,6 +75,6 @@ func (j *judge) judgeOrigin() {
 		return
 	}
 	b := j.findNewestBackup("")
-	restore := j.newRestore(SetsClusterAside, b, "latest", "even_if_healthy=true").only(IfBackupIsRight)
+	restore := j.newRestore(SetsClusterAside, b, "even_if_healthy=true").only(IfBackupIsRight)
 	j.add(Warning, "wrong-cluster", wholeCluster, UnexplainedID{b.ClusterID}).require(NeedData).offer(restore)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/flaws"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/compaction"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // Problem is one of the types in this file. A test holds that package wording describes each of them.
@@ -128,9 +129,12 @@ type (
 	HashDenied struct{}
 	// HashMissing is members that gave no hash.
 	HashMissing struct{}
-	// DataWentBack is a cluster with a lower revision than a backup, or than the database on a host.
+	// HistoryChanged is a break that only the recorder of an earlier release has seen.
+	HistoryChanged struct{ sources.Break }
+	// DataWentBack is a cluster with fewer writes than a source, or than the database on a host.
 	DataWentBack struct {
-		Backup   *backup.Backup
+		Source   *sources.Source
+		Break    *sources.Break // nil if only the host shows the loss
 		Host     string
 		Revision int64
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // Remedy is one run that may end a finding.
@@ -26,12 +27,11 @@ type Remedy struct {
 
 	// What Cost and Condition refer to.
 	Host         string
-	Revision     int64 // of the database on Host
-	Backup       *backup.Backup
-	Recorded     *backup.Range // whose end is restored; nil if only Backup is
-	AtRisk       []string      // the hosts with writes that the leader may overwrite after a start
-	Lost         []string      // the hosts that a new cluster does without
-	Emptied      []string      // the hosts that have lost their data at the same time
+	Revision     int64           // of the database on Host
+	Source       *sources.Source // that is restored
+	AtRisk       []string        // the hosts with writes that the leader may overwrite after a start
+	Lost         []string        // the hosts that a new cluster does without
+	Emptied      []string        // the hosts that have lost their data at the same time
 	LostV2Keys   int
 	Preparations []Preparation // what a person has to do on Host first
 }

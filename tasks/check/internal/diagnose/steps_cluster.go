@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // remedyForNewCluster is remedyFor for the actions that replace the whole cluster.
@@ -17,7 +18,7 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	if lost := j.listLost(); len(lost) > 0 {
 		vars = append(vars, "lost="+listHosts(lost))
 	}
-	b := j.findBackup()
+	source := j.findSource()
 	switch {
 	case s.Action == recovery.Force:
 		return j.forceNewCluster(s.On[0], vars)
@@ -27,7 +28,8 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 		}
 		return j.restorePresent(vars...)
 	case j.HasQuorum() && s.Action == recovery.Restore:
-		return j.newRestore(LosesWritesSinceRollback, b, b.Name, append(vars, "even_if_healthy=true")...)
+		source.Latest = "" // a timer may back up the live cluster at any moment
+		return j.newRestore(LosesWritesSinceRollback, source, append(vars, "even_if_healthy=true")...)
 	case j.HasQuorum():
 		h := j.Host(s.On[0].Member.Host)
 		vars = append(vars, "snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Name, "snapshot_from_data_dir=true", "even_if_healthy=true")
@@ -35,7 +37,7 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	}
 	vars = append(vars, j.listChoicesOfData(s)...)
 	if s.Action == recovery.Restore {
-		return j.newRestore(LosesWritesSinceBackup, b, "latest", vars...)
+		return j.newRestore(LosesWritesSinceBackup, source, vars...)
 	}
 	return j.newRecovery(LosesWritesBeyondDatabase, "recover-quorum-v3", vars...)
 }
@@ -87,19 +89,14 @@ func (j *judge) restorePresent(vars ...string) Remedy {
 	return j.newRecovery(LosesWritesSinceSnapshot, "restore-v3", append(vars, "even_if_healthy=true")...)
 }
 
-// newRestore is newRemedy for the restore of a backup, which the playbook finds by name, or of the recorded revisions
-// after it. See newRecovery.
-func (j *judge) newRestore(cost Cost, b *backup.Backup, name string, vars ...string) Remedy {
-	source, recorded := "snapshot="+name, j.findRecording(b)
-	if recorded != nil {
-		source = "at=" + j.nameEnd(recorded)
-	}
-	vars = append([]string{source}, vars...)
-	if b.HasAlarm {
+// newRestore is newRemedy for the restore of a source. See newRecovery.
+func (j *judge) newRestore(cost Cost, s *sources.Source, vars ...string) Remedy {
+	vars = append(j.Sources.Spell(*s), vars...)
+	if s.HasAlarm {
 		vars = append(vars, "even_if_alarm=true")
 	}
-	r := j.newRemedy(cost, "restore-v3", vars...)
-	r.Backup, r.Recorded = b, recorded
+	r := j.newRemedy(cost, s.Playbook, vars...)
+	r.Source = s
 	r.LostV2Keys = j.CountV2Keys()
 	return r
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // Facts is the whole input of a diagnosis.
@@ -29,7 +30,8 @@ type Facts struct {
 	Strays         []Stray
 	Move           Move
 	Backups        []Destination
-	LostSpares     []string // that do not answer; read only if a spare may be advised
+	Sources        sources.List `json:",omitzero"` // what the destinations have together, compared with the cluster
+	LostSpares     []string     // that do not answer; read only if a spare may be advised
 	Runs           []Run
 	LeftHooks      []runs.LeftHooks
 	Timers         []Timer

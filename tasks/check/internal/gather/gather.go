@@ -102,10 +102,14 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 		return nil, err
 	}
 	if near, ok := findDetours(l, f.Cluster, g.hosts); ok {
-		f.Examination, err = etcd.Examine(ctx, near, endpoints, o.Hash)
+		l = near
+		f.Examination, err = etcd.Examine(ctx, l, endpoints, o.Hash)
 		if err != nil {
 			return nil, err
 		}
+	}
+	if o.Backups != nil {
+		f.Sources = o.Backups.listSources(ctx, l, f)
 	}
 	nothingAnswers := !f.Cluster.Known && !f.Cluster.Refused && f.Cluster.ID == ""
 	if nothingAnswers {

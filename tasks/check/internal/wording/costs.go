@@ -1,6 +1,7 @@
 package wording
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 const (
@@ -32,7 +34,6 @@ var costs = map[diagnose.Cost]string{
 	diagnose.StopsStray:               "The cluster loses nothing: that etcd is stopped, and its data is set aside.",
 	diagnose.StopsUsedStray:           "Its clients lose their service. Its data is set aside.",
 	diagnose.LosesWritesSinceSnapshot: "The cluster is unavailable during the restore, and anything written after the snapshot is lost. You must type a confirmation.",
-	diagnose.LosesWritesSinceRollback: "The cluster is unavailable during the restore, and everything written since the data loss is discarded. You must type a confirmation.",
 	diagnose.SetsClusterAside:         "the current data is set aside. You must type a confirmation.",
 	diagnose.CompactsHistory:          "Old revisions are compacted. Current keys are kept.",
 	diagnose.RaisesQuota:              "Use this if current keys fill the database. Each member is restarted with a higher quota.",
@@ -76,10 +77,11 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 	case diagnose.SetsUninspectedDataAside:
 		return "The data on " + r.Host + " is set aside."
 	case diagnose.LosesWritesSinceBackup:
-		if r.Recorded != nil {
-			return fmt.Sprintf("You lose all writes after %s, where the continuous backup ends with revision %d.", r.Recorded.Until.UTC().Format(time.DateTime), r.Recorded.LastRevision) + typed
-		}
-		return fmt.Sprintf("You lose all writes that are not in the backup of %s, which has revision %d.", r.Backup.Taken.UTC().Format(time.DateTime), r.Backup.Revision) + typed
+		return fmt.Sprintf("You lose all writes that are not in %s, which has revision %d.", r.Source.Title, r.Source.Revision) + typed
+	case diagnose.LosesWritesSinceRollback:
+		revision, _ := w.Progress()
+		loss := cmp.Or(w.Sources.FindLoss(w.ID), &sources.Break{Revision: revision, FoundRevision: revision})
+		return "The cluster is unavailable during the restore, and everything written since the data loss is discarded: " + loss.DescribeWrites(revision) + "." + typed
 	case diagnose.LosesWritesBeyondDatabase:
 		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) + "." + typed
 	case diagnose.LosesWritesBeyondWAL:

@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // dataProblem returns nil for a problem of another subject.
@@ -42,13 +43,10 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.HashMissing:
 		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
 	case diagnose.DataWentBack:
-		revision, _ := w.Progress()
-		newer := "the database on " + p.Host
-		if p.Backup != nil {
-			newer = "its backup of " + p.Backup.Taken.UTC().Format(time.DateTime)
-		}
-		return say(fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, newer, p.Revision),
-			"Restore the cluster from that newer data. If the cluster was rolled back on purpose, take a new backup, and replace the members that are down.")
+		return w.describeLoss(p)
+	case diagnose.HistoryChanged:
+		return say(fmt.Sprintf("The cluster may have lost writes: it did not continue its recorded history after revision %d of %s.", p.Revision, p.Time.UTC().Format(time.DateTime)),
+			"Compare it with that moment: `"+w.Command("keys", "diff", "--at", p.Time.UTC().Format(time.RFC3339Nano))+"`. If nothing is missing, "+w.describeAcceptance(p.Break)+".")
 	case diagnose.LeaderWALIncomplete:
 		return say("The WAL of the leader, on "+f.About+", lacks writes that its database has. A member that joins would not get them.",
 			"Rebuild the cluster from its current data.")
@@ -61,6 +59,32 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 		return say(describeNearQuota(f.About, p), "")
 	}
 	return nil
+}
+
+func (w Writer) describeLoss(p diagnose.DataWentBack) *Text {
+	revision, _ := w.Progress()
+	newer := "the database on " + p.Host
+	var givingUp []string
+	if p.Break != nil {
+		givingUp = append(givingUp, w.describeAcceptance(*p.Break))
+	}
+	if p.Source != nil {
+		newer = p.Source.Title
+	} else {
+		givingUp = append(givingUp, "replace the members that are down")
+	}
+	cause := fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, newer, p.Revision)
+	if revision >= p.Revision {
+		cause = fmt.Sprintf("The cluster has lost writes: it does not continue %s, which has revision %d.", newer, p.Revision)
+	}
+	if p.Break != nil && w.Sources.IsVague(*p.Break) {
+		cause += " Later backups may also be from before the loss; `" + w.Command("backups") + "` lists them."
+	}
+	return say(cause, "Restore the cluster from that data. If the cluster was rolled back on purpose, "+prose.List(givingUp)+".")
+}
+
+func (w Writer) describeAcceptance(b sources.Break) string {
+	return "accept the loss with `" + w.Command("run", "backup", "--var", b.Acceptance()) + "`"
 }
 
 func onMembers(names []string) string { return when(len(names) > 0, " on "+prose.List(names)) }

@@ -1,0 +1,17 @@
+# Whether another source has writes that the snapshot lacks. The headline says so.
+locals {
+  surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
+  remarks   = join("", [for text in task.other_sources.remarks : "; ${text}"])
+}
+
+task "etcd_sources" "other_sources" {
+  cluster_id = local.old_id
+  serves     = task.before.quorum
+  surviving  = task.before.quorum ? null : local.surviving
+  revision   = local.offered.revision
+  backup     = task.fetch.name
+  latest     = local.moment == "latest"
+  member_ids = local.offered.member_ids
+  own_file   = local.saves ? false : !local.loss.other_history && local.loss.saved == local.revision
+  lost       = local.lost
+}

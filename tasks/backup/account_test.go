@@ -1,0 +1,125 @@
+package backup
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
+
+// past builds what a destination has. Its times are minutes.
+type past struct{ Contents }
+
+func (p *past) backUp(id string, at int, revision int64, breaks ...sources.Break) *past {
+	r := Record{Name: fmt.Sprint("b", at), ClusterID: id, MemberID: "m" + id, Taken: minute(at), Revision: revision, Breaks: breaks, Trial: &Trial{}}
+	p.Backups = append(p.Backups, Backup{Record: r, State: Complete})
+	return p
+}
+
+// record adds a chain, and its first backup.
+func (p *past) record(id string, cause segment.Cause, from, until int, after, last int64) *past {
+	n := segment.Name{Chain: segment.Chain{ClusterID: id, ID: fmt.Sprint(len(p.copies)), Cause: cause}, FirstPart: 1, LastPart: 1}
+	n.Span = segment.Span{After: after, Last: last, From: minute(from), Until: minute(until)}
+	p.copies = append(p.copies, segmentCopy{Name: n})
+	return p.backUp(id, from, after)
+}
+
+func (p *past) list() sources.List { return NewAccount([]Contents{p.Contents}, minute(1000)).List }
+
+func newPast() *past { return new(past).record("a", segment.Started, 10, 20, 5, 100) }
+
+func TestAccount(t *testing.T) {
+	byTimer := sources.Break{ClusterID: "a", Revision: 100, Time: minute(20), FoundRevision: 3, Found: minute(25)}
+	accepted := byTimer
+	accepted.IsAccepted = true
+	for name, c := range map[string]struct {
+		past     *past
+		revision int64 // of the source that is chosen
+		breaks   int
+		isLoss   bool
+	}{
+		"a gap":                           {newPast().record("a", segment.Compacted, 30, 40, 150, 200), 200, 0, false},
+		"emptied":                         {newPast().record("a", segment.LostWrites, 30, 40, 1, 200), 100, 1, true},
+		"emptied twice":                   {newPast().record("a", segment.LostWrites, 30, 40, 1, 200).record("a", segment.LostWrites, 50, 60, 1, 300), 100, 2, true},
+		"two recorders":                   {newPast().record("a", segment.LostWrites, 30, 40, 1, 200).record("a", segment.LostWrites, 31, 40, 2, 200), 100, 1, true},
+		"a timer before the loss":         {newPast().backUp("a", 25, 130).record("a", segment.LostWrites, 30, 40, 1, 200), 130, 1, true},
+		"a timer after the loss":          {newPast().backUp("a", 25, 3, byTimer).record("a", segment.LostWrites, 30, 40, 4, 200), 100, 1, true},
+		"accepted":                        {newPast().record("a", segment.LostWrites, 30, 40, 1, 50).backUp("a", 35, 9, accepted), 50, 1, false},
+		"emptied after an acceptance":     {newPast().backUp("a", 25, 3, accepted).record("a", segment.LostWrites, 30, 40, 1, 200), 3, 2, true},
+		"seen by an earlier release":      {newPast().record("a", segment.OtherHistory, 30, 40, 1, 50), 50, 1, false},
+		"backed up by an earlier release": {newPast().backUp("a", 30, 2), 2, 0, false},
+		"restored and undone":             {newPast().record("b", segment.OtherCluster, 30, 40, 5, 900).record("a", segment.OtherCluster, 50, 60, 100, 110), 110, 0, false},
+	} {
+		all := c.past.list()
+		if got := all.Choose("a"); got.Revision != c.revision || len(all.Breaks) != c.breaks || (all.FindLoss("a") != nil) != c.isLoss {
+			t.Errorf("%s: got revision %d and the breaks %+v, want %+v", name, got.Revision, all.Breaks, c)
+		}
+	}
+}
+
+func TestRemarksOnASource(t *testing.T) {
+	emptied := newPast().record("a", segment.LostWrites, 30, 40, 1, 200)
+	withV2 := new(past).backUp("a", 10, 5)
+	withV2.Backups[0].V2Keys = 3
+	for name, c := range map[string]struct {
+		past *past
+		args sourcesArgs
+		want string // "" for no remark
+	}{
+		"a backup":               {newPast(), sourcesArgs{Backup: "b10", Revision: 5, Lost: []string{"x"}}, "95 more revisions, which you can restore with `etcdplay run restore-v3 --var at=latest --var lost=x`"},
+		"the end":                {newPast(), sourcesArgs{Backup: "b10", Revision: 100, Surviving: 100}, ""},
+		"an end that has moved":  {newPast(), sourcesArgs{Backup: "b10", Revision: 90, IsLatest: true, Serves: true}, ""},
+		"a survivor has more":    {newPast(), sourcesArgs{Backup: "b10", Revision: 100, IsLatest: true, Surviving: 101}, "1 more revision, which you can restore with `etcdplay run recover-quorum-v3`"},
+		"a survivor has less":    {newPast(), sourcesArgs{Surviving: 70}, "30 more revisions"},
+		"a file":                 {newPast(), sourcesArgs{Revision: 60, MemberIDs: []string{"ma"}}, "40 more revisions"},
+		"a foreign file":         {newPast(), sourcesArgs{Revision: 60, MemberIDs: []string{"other"}}, ""},
+		"a file without backups": {new(past), sourcesArgs{Revision: 60, IsOwnFile: true, Surviving: 62}, "2 more revisions"},
+		"the emptied cluster":    {emptied, sourcesArgs{Backup: "b30", Revision: 200, IsLatest: true, Serves: true}, "has writes that the cluster has lost"},
+		"the lost history":       {emptied, sourcesArgs{Backup: "b10", Revision: 100, Surviving: 200}, "since its data loss: 199 revisions"},
+		"v2 keys":                {withV2, sourcesArgs{Backup: "b10", Revision: 5}, "lacks the 3 v2 keys"},
+	} {
+		c.args.ClusterID = "a"
+		members := c.args.describeMembers()
+		members.End = minute(1000)
+		got := strings.Join(c.args.listRemarks(c.past.list(), members), "; ")
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestLossOutlivesRetention(t *testing.T) {
+	for _, isAccepted := range []bool{false, true} {
+		loss := sources.Break{ClusterID: "a", Time: minute(10), Found: minute(100), IsAccepted: isAccepted}
+		all := new(past).backUp("a", 200, 900, loss).backUp("a", 100, 1, loss).backUp("a", 10, 50).Backups
+		expired := listExpired(all, all[0], engine.BackupKeep{Hourly: 1})
+		if got := slices.ContainsFunc(expired, func(b Backup) bool { return b.Name == "b10" }); got != isAccepted {
+			t.Errorf("accepted: %t; the backup with the lost writes expires: %t", isAccepted, got)
+		}
+	}
+}
+
+func TestWaitingSegmentsAreASource(t *testing.T) {
+	p := newTape(t, "near")
+	p.storeBackup("near", 2, "")
+	p.storeParts("near", 1, 2)
+	spool := filepath.Join(locateRecorder(p.look.StateDir, "demo"), "to-near")
+	p.check(os.MkdirAll(spool, 0o700))
+	file := p.storeParts("near", 3, 3)
+	p.check(os.Rename(file, filepath.Join(spool, filepath.Base(file))))
+
+	p.expect("latest", 8, 2, "read from the recorder's directory")
+	places := ReadPlaces(t.Context(), p.look)
+	if got := NewAccount(places, minute(10)).Choose("c1"); got.Revision != 8 || !strings.Contains(got.Title, "wait on this machine") {
+		t.Errorf("got the source %+v, want the waiting revision 8", got)
+	}
+	if got := places[0].Ranges[0].LastRevision; got != 6 {
+		t.Errorf("the destination seems to have revision %d, want 6", got)
+	}
+}

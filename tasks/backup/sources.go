@@ -1,0 +1,165 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
+
+func sourcesType() *engine.Type {
+	return engine.Define(engine.Spec[sourcesArgs, sourcesState, sourcesResults]{
+		Name: "etcd_sources",
+		Doc: "Compares the source of a restore with the members' data, the backups and the continuous backup, and names the one that loses " +
+			"least. The source is a backup or a recorded moment, a file, or else the members' data. The task never fails.",
+		Effect: engine.Read, Where: engine.Controller, Usual: engine.Usual{Seconds: 0.1},
+		Observe: observeSources, Report: reportSources, Plan: planSources,
+	})
+}
+
+type sourcesArgs struct {
+	ClusterID string `play:"cluster_id,nosecret" doc:"The ID of the cluster that is replaced, hex." default:"the id in the inventory"`
+	Serves    bool   `play:"serves" doc:"Whether that cluster has a quorum." default:"false"`
+	Surviving int64  `play:"surviving" doc:"Without a quorum, the highest revision in an intact database of a member." default:"no database is left"`
+
+	Revision  int64    `play:"revision" doc:"The last revision of the source." default:"that of the members"`
+	Backup    string   `play:"backup,nosecret" doc:"The name of the backup that the source is, or was built from." default:"none"`
+	IsLatest  bool     `play:"latest" doc:"Whether the source is the last recorded moment, which a running recorder soon passes." default:"false"`
+	MemberIDs []string `play:"member_ids,nosecret" doc:"For a file, the IDs of the members in it, which show its cluster." default:"none"`
+	IsOwnFile bool     `play:"own_file" doc:"Whether the file is already known to be of the cluster that is replaced." default:"false"`
+
+	Lost []string `play:"lost,nosecret" doc:"The hosts that are lost, for the command that is advised." default:"none"`
+}
+
+type sourcesResults struct {
+	Remarks []string `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the source lacks."`
+}
+
+type sourcesState struct {
+	Remarks []string `json:"remarks,omitempty"`
+	Unread  []string `json:"unread,omitempty"` // why destinations were not compared
+}
+
+// sourcesTimeout is short, because a restore from a file must not wait for a destination that is lost too.
+const sourcesTimeout = 5 * time.Second
+
+func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (s sourcesState, err error) {
+	if a.ClusterID == "" {
+		a.ClusterID = l.Cluster.ID
+	}
+	listing, cancel := context.WithTimeout(ctx, sourcesTimeout)
+	defer cancel()
+	places := ReadPlaces(listing, l)
+	for _, c := range places {
+		if c.Err != nil {
+			s.Unread = append(s.Unread, "not compared: "+oneLine(c.Err))
+		}
+	}
+	account := NewAccount(places, time.Now())
+	all, members := account.List, a.describeMembers()
+	if a.Serves && len(all.Sources) > 0 {
+		asking, cancel := context.WithTimeout(ctx, sourcesTimeout)
+		defer cancel()
+		for _, m := range etcd.Survey(asking, l, l.Cluster.Endpoints).Members {
+			members.Revision = max(members.Revision, m.Revision)
+		}
+		all = account.Compare(asking, l, Sighting{ClusterID: a.ClusterID, Revision: members.Revision, Time: members.End})
+	}
+	s.Remarks = a.listRemarks(all, members)
+	return s, nil
+}
+
+func (a sourcesArgs) describeMembers() sources.Source {
+	return sources.Source{
+		Kind: sources.Members, Title: "the database of a member", ClusterID: a.ClusterID, End: time.Now(), Revision: a.Surviving, Playbook: "recover-quorum-v3",
+	}
+}
+
+func (a sourcesArgs) describeChosen(all sources.List, members sources.Source) sources.Source {
+	if a.Revision == 0 {
+		return members
+	}
+	chosen := sources.Source{Kind: sources.File}
+	base := lists.Find(all.Sources, func(s sources.Source) bool { return s.Kind == sources.Backup && s.Name == a.Backup })
+	related := lists.Find(all.Sources, func(s sources.Source) bool { return slices.Contains(a.MemberIDs, s.MemberID) })
+	switch {
+	case base != nil:
+		chosen = *base
+	case a.IsOwnFile:
+		chosen.ClusterID = a.ClusterID
+	case related != nil:
+		chosen.ClusterID = related.ClusterID
+	}
+	chosen.Revision = a.Revision
+	return chosen
+}
+
+func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (remarks []string) {
+	chosen := a.describeChosen(all, members)
+	if !a.Serves && a.Surviving > 0 {
+		all.Sources = append([]sources.Source{members}, all.Sources...)
+	}
+	loss := all.FindLoss(a.ClusterID)
+	if loss != nil && members.Revision > 0 && all.HistoryOf(chosen) != all.HistoryOf(members) {
+		remarks = append(remarks, "this discards what the cluster has written since its data loss: "+loss.DescribeWrites(members.Revision))
+	}
+	if chosen.LacksV2Keys > 0 && members.Revision == 0 { // else the members' v2 keys are counted, and confirmed
+		remarks = append(remarks, fmt.Sprintf("the backup lacks the %s that the cluster had", prose.Count(chosen.LacksV2Keys, "v2 key")))
+	}
+	gain := all.FindGain(a.ClusterID, chosen)
+	if gain == nil {
+		return remarks
+	}
+	isOvertaken := a.Serves && gain.Revisions > 0 && (a.IsLatest || chosen.Kind == sources.Members)
+	if isOvertaken {
+		return remarks
+	}
+	return append(remarks, describeGain(*gain)+", which you can restore with "+a.spellCommand(all, gain.Source))
+}
+
+func describeGain(g sources.Gain) string {
+	switch {
+	case g.IsLost:
+		return g.Title + " has writes that the cluster has lost"
+	case g.Revisions == 0:
+		return g.Title + " has later writes"
+	}
+	return fmt.Sprintf("%s has %s", g.Title, prose.Count(int(g.Revisions), "more revision"))
+}
+
+func (a sourcesArgs) spellCommand(all sources.List, s sources.Source) string {
+	if s.Kind == sources.Backup {
+		s.Latest = "" // that would pass over a backup which is small or not verified
+	}
+	vars := all.Spell(s)
+	if len(a.Lost) > 0 {
+		vars = append(vars, "lost="+strings.Join(a.Lost, ","))
+	}
+	if a.Serves {
+		vars = append(vars, "even_if_healthy=true")
+	}
+	words := []string{"run", s.Playbook}
+	for _, v := range vars {
+		words = append(words, "--var", v)
+	}
+	return advice.Inline(words...)
+}
+
+func reportSources(_ sourcesArgs, s sourcesState) sourcesResults {
+	return sourcesResults{Remarks: append([]string{}, s.Remarks...)}
+}
+
+func planSources(_ engine.Planning, a sourcesArgs, s sourcesState) (engine.Planned, sourcesResults) {
+	planned := engine.Planned{Summary: "whether another source has more writes", Evidence: len(s.Unread) > 0}
+	plans.AddDetails(&planned, "note", s.Unread)
+	return planned, reportSources(a, s)
+}

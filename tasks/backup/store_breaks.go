@@ -1,0 +1,45 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
+
+func checkAcceptance(a storeArgs) error {
+	if a.AcceptLoss == "" {
+		return nil
+	}
+	until, err := time.Parse(time.RFC3339, a.AcceptLoss)
+	if err != nil || time.Until(until) > maxAhead {
+		text := fmt.Sprintf("%q is not the time of a loss in the past. %s prints the value to pass.", a.AcceptLoss, advice.Inline("check"))
+		return &engine.ArgError{Arg: "accept_loss", Text: text}
+	}
+	return nil
+}
+
+// breaksTimeout keeps the comparison with old backups from costing the new one.
+const breaksTimeout = time.Minute
+
+// findBreaks returns the Breaks of a record that is being stored. Without them, a backup of an emptied cluster would hide
+// that the cluster has lost writes.
+func findBreaks(ctx context.Context, l engine.Look, p engine.BackupPlace, r Record, acceptLoss string) []sources.Break {
+	ctx, cancel := context.WithTimeout(ctx, breaksTimeout)
+	defer cancel()
+	account := NewAccount([]Contents{readPlace(ctx, l, p)}, r.Taken)
+	all := account.Compare(ctx, l, Sighting{ClusterID: r.ClusterID, Revision: r.Revision, Time: r.Taken})
+	accepted, _ := time.Parse(time.RFC3339, acceptLoss) // without a time, nothing is accepted
+	for i, b := range all.Breaks {
+		all.Breaks[i].IsAccepted = b.IsAccepted || !b.Time.After(accepted)
+	}
+	if loss := all.FindLoss(r.ClusterID); loss != nil && l.Warn != nil {
+		l.Warn("The cluster has lost writes", fmt.Sprintf("It does not continue its history up to %s, so %s keeps the backups from before then. Run %s.",
+			moment{loss.Revision, loss.Time}, p.Name, advice.Inline("check")))
+	}
+	return lists.Filter(all.Breaks, func(b sources.Break) bool { return b.ClusterID == r.ClusterID && (b.IsAccepted || b.IsLoss()) })
+}

@@ -1,0 +1,110 @@
+package sources
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
+)
+
+// Break is where a cluster has kept its ID, but has not continued its history: its members were started on old data, or on
+// none. The restores of etcdplay are no breaks, because they give the cluster a new ID. Backup records store this type.
+type Break struct {
+	ClusterID string `json:"cluster_id"`
+	// Revision and Time are the last known moment of the history that has ended.
+	Revision int64     `json:"revision"`
+	Time     time.Time `json:"time"`
+	// FoundRevision and Found are the first known moment of the next history.
+	FoundRevision int64     `json:"found_revision"`
+	Found         time.Time `json:"found"`
+
+	IsAccepted bool `json:"accepted,omitempty"` // the operator has given up the lost writes
+	// IsUnconfirmed says that only the recorder of an earlier release has seen it, which asked a single member.
+	IsUnconfirmed bool `json:"unconfirmed,omitempty"`
+}
+
+// IsLoss reports whether writes are lost, and the operator has yet to decide about them.
+func (b Break) IsLoss() bool { return !b.IsAccepted && !b.IsUnconfirmed }
+
+// AddBreak returns the list with a break. Recorders, backups and checks each notice the same break, so one whose time
+// overlaps with that of another only narrows that time.
+func (l List) AddBreak(b Break) List {
+	l.Breaks = slices.Clone(l.Breaks)
+	i := slices.IndexFunc(l.Breaks, func(known Break) bool {
+		overlaps := known.Time.Before(b.Found) && b.Time.Before(known.Found)
+		return known.ClusterID == b.ClusterID && (overlaps || known.Time.Equal(b.Time))
+	})
+	if i < 0 {
+		l.Breaks = append(l.Breaks, b)
+	} else {
+		l.Breaks[i] = l.Breaks[i].narrow(b)
+	}
+	slices.SortStableFunc(l.Breaks, func(a, b Break) int { return a.Time.Compare(b.Time) })
+	return l
+}
+
+func (b Break) narrow(other Break) Break {
+	if other.Time.After(b.Time) {
+		b.Revision, b.Time = other.Revision, other.Time
+	}
+	if other.Found.Before(b.Found) {
+		b.FoundRevision, b.Found = other.FoundRevision, other.Found
+	}
+	b.IsAccepted = b.IsAccepted || other.IsAccepted
+	b.IsUnconfirmed = b.IsUnconfirmed && other.IsUnconfirmed
+	return b
+}
+
+// EndHistory returns the list with the break of a cluster that was found at a lower revision than the end of its present history.
+func (l List) EndHistory(id string, revision int64, found time.Time) List {
+	b := Break{ClusterID: id, FoundRevision: revision, Found: found}
+	for _, s := range l.Within(l.PresentHistory(id)).Sources {
+		if s.Revision > revision && s.End.After(b.Time) {
+			b.Revision, b.Time = s.Revision, s.End
+		}
+	}
+	return l.AddBreak(b)
+}
+
+// FindLoss returns the first break of a cluster ID that is a loss; nil if there is none.
+func (l List) FindLoss(id string) *Break {
+	return lists.Find(l.Breaks, func(b Break) bool { return b.ClusterID == id && b.IsLoss() })
+}
+
+// FindLost returns the source that has most of the writes which a cluster has lost; nil if it has lost none, or no source has them.
+func (l List) FindLost(id string) *Source {
+	loss := l.FindLoss(id)
+	if loss == nil {
+		return nil
+	}
+	return l.Within(l.HistoryOf(Source{ClusterID: id, Begin: loss.Time})).FindEnd()
+}
+
+// IsVague reports whether a backup may be from either side of a break. It counts as later, but may have more of the lost writes.
+func (l List) IsVague(b Break) bool {
+	return slices.ContainsFunc(l.Sources, func(s Source) bool {
+		return s.ClusterID == b.ClusterID && s.Begin.After(b.Time) && s.Begin.Before(b.Found) && s.Revision > b.Revision
+	})
+}
+
+// Acceptance returns the variable with which the playbook backup accepts the break. It names the time, so that a timer or
+// a script with this variable accepts no later loss.
+func (b Break) Acceptance() string {
+	return "accept_loss=" + b.Time.UTC().Truncate(time.Second).Add(time.Second).Format(time.RFC3339)
+}
+
+// DescribeWrites says how much a cluster that is now at a revision has written since the break. Nothing shows the revision
+// at which it went on: that is at least 1, and at most the first one that was seen.
+func (b Break) DescribeWrites(revision int64) string {
+	least, most := max(revision-min(b.FoundRevision, b.Revision), 0), max(revision-1, 0)
+	count := prose.Count(int(most), "revision")
+	switch least {
+	case most:
+		return count
+	case 0:
+		return "up to " + count
+	}
+	return fmt.Sprintf("%d to %s", least, count)
+}

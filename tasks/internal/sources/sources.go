@@ -1,0 +1,149 @@
+// Package sources is the one account of where a cluster's data is, as plain data: which history each source belongs
+// to, how far it reaches, and what it lacks. Whoever chooses a source or counts a loss asks a List. The package must not
+// know how sources are found or read. Begin reading at List.Choose.
+package sources
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+)
+
+// Kind says where a source has its data.
+type Kind string
+
+const (
+	Members   Kind = "members" // the live cluster, or the databases that are left of it
+	Backup    Kind = "backup"
+	Recording Kind = "recording" // the end of a range of a continuous backup
+	File      Kind = "file"
+)
+
+// Source is one state of a cluster's data, from which a new cluster can be made.
+type Source struct {
+	Kind  Kind
+	Name  string // of the backup, or of the last base of a recording
+	Title string // for a sentence, such as: the backup of 2026-12-24 02:15:00
+
+	ClusterID string // "" if it is not known
+	MemberID  string // of the member that a backup is from
+	// Begin and End are the first and the last moment that it has. They are equal unless it is a recording.
+	Begin, End time.Time
+	Revision   int64
+
+	Playbook string
+	Vars     []string // that choose exactly this source, each NAME=VALUE
+	Latest   string   // a simpler variable, such as at=latest, for a cluster ID without breaks; "" if there is none
+
+	Version     string // of etcd's storage; "" before 3.6
+	HasAlarm    bool
+	LacksV2Keys int // that the cluster had then; also zero if they were not counted
+}
+
+// MayBeOf reports whether nothing shows that the source is of another cluster than the one with this ID, which may be "".
+func (s Source) MayBeOf(id string) bool { return id == "" || s.ClusterID == "" || s.ClusterID == id }
+
+// List is all sources of one cluster name, and what is known of their histories.
+type List struct {
+	Sources []Source `json:",omitempty"`
+	Breaks  []Break  `json:",omitempty"` // oldest first
+}
+
+// History identifies a sequence of revisions. Only within one does a higher revision mean more writes.
+type History struct {
+	ClusterID string
+	Breaks    int // how many that ID had before it
+}
+
+// HistoryOf returns the history to which a source belongs.
+func (l List) HistoryOf(s Source) History {
+	isEarlier := func(b Break) bool { return b.ClusterID == s.ClusterID && b.Time.Before(s.Begin) }
+	if s.Kind == Members {
+		return l.PresentHistory(s.ClusterID)
+	}
+	return History{s.ClusterID, lists.Count(l.Breaks, isEarlier)}
+}
+
+// PresentHistory returns the history that the members with this cluster ID continue.
+func (l List) PresentHistory(id string) History {
+	return History{id, lists.Count(l.Breaks, func(b Break) bool { return b.ClusterID == id })}
+}
+
+// Filter returns the list with only the sources that fit.
+func (l List) Filter(fits func(Source) bool) List {
+	l.Sources = lists.Filter(l.Sources, fits)
+	return l
+}
+
+// Within returns the list with only the sources of one history.
+func (l List) Within(h History) List {
+	return l.Filter(func(s Source) bool { return l.HistoryOf(s) == h })
+}
+
+// Choose returns the source with which the cluster with this ID loses least; nil if there is none. After a loss that
+// nobody has accepted, that is the end of the lost history. If the ID has no source, it is one of another ID.
+func (l List) Choose(id string) *Source {
+	own := l.Filter(func(s Source) bool { return s.MayBeOf(id) })
+	end := cmp.Or(own.FindEnd(), l.FindEnd())
+	if end == nil {
+		return nil
+	}
+	return cmp.Or(l.FindLost(end.ClusterID), end)
+}
+
+// FindEnd returns the newest backup, or the source that continues it furthest; nil if there is none. It does not simply
+// take the highest revision, because backups of earlier releases do not show where a history has ended.
+func (l List) FindEnd() *Source {
+	if len(l.Sources) == 0 {
+		return nil
+	}
+	newest := l.Sources[0]
+	if backups := lists.Filter(l.Sources, func(s Source) bool { return s.Kind == Backup }); len(backups) > 0 {
+		newest = slices.MaxFunc(backups, func(a, b Source) int { return a.End.Compare(b.End) })
+	}
+	end := newest
+	for _, s := range l.Within(l.HistoryOf(newest)).Sources {
+		if s.Revision > end.Revision && !s.End.Before(newest.End) {
+			end = s
+		}
+	}
+	return &end
+}
+
+// Gain is what a restore would keep with another source than the chosen one.
+type Gain struct {
+	Source
+	Revisions int64 // zero if the two are of different histories
+	IsLost    bool  // the cluster has lost these writes
+}
+
+// FindGain returns the best source for the cluster with this ID, if it has writes that the chosen one lacks; else nil.
+func (l List) FindGain(id string, chosen Source) *Gain {
+	best := l.Choose(id)
+	if best == nil {
+		return nil
+	}
+	mayBeSameHistory := chosen.Kind == File && chosen.ClusterID == best.ClusterID // a file does not say when it was written
+	switch {
+	case mayBeSameHistory, l.HistoryOf(chosen) == l.HistoryOf(*best):
+		if best.Revision > chosen.Revision {
+			return &Gain{Source: *best, Revisions: best.Revision - chosen.Revision}
+		}
+	case l.FindLost(id) != nil:
+		return &Gain{Source: *best, IsLost: true}
+	case chosen.Kind != Members && chosen.Kind != File && best.End.After(chosen.End):
+		return &Gain{Source: *best}
+	}
+	return nil
+}
+
+// Spell returns the variables with which the source's playbook restores it. It says latest only if that is unambiguous.
+func (l List) Spell(s Source) []string {
+	vars := slices.Clone(s.Vars)
+	if s.Latest != "" && l.PresentHistory(s.ClusterID).Breaks == 0 {
+		vars = []string{s.Latest}
+	}
+	return vars
+}
