@@ -123,7 +123,7 @@ func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (rema
 	if isOvertaken {
 		return remarks
 	}
-	return append(remarks, describeGain(*gain)+", which you can restore with "+a.spellCommand(all, gain.Source))
+	return append(remarks, describeGain(*gain)+", which you can restore with "+advice.Inline(a.spellCommand(all, gain.Source)...))
 }
 
 func describeGain(g sources.Gain) string {
@@ -136,7 +136,7 @@ func describeGain(g sources.Gain) string {
 	return fmt.Sprintf("%s has %s", g.Title, prose.Count(int(g.Revisions), "more revision"))
 }
 
-func (a sourcesArgs) spellCommand(all sources.List, s sources.Source) string {
+func (a sourcesArgs) spellCommand(all sources.List, s sources.Source) []string {
 	if s.Kind == sources.Backup {
 		s.Latest = "" // that would pass over a backup which is small or not verified
 	}
@@ -151,7 +151,21 @@ func (a sourcesArgs) spellCommand(all sources.List, s sources.Source) string {
 	for _, v := range vars {
 		words = append(words, "--var", v)
 	}
-	return advice.Inline(words...)
+	return words
+}
+
+// DescribeGain names the source that has more writes than a backup, as a clause, and returns the arguments of the
+// command that restores it. The clause is "" if there is none.
+func (a *Account) DescribeGain(b Backup) (clause string, command []string) {
+	chosen := a.findBackup(b.Name)
+	if chosen == nil {
+		return "", nil
+	}
+	gain := a.FindGain(b.ClusterID, *chosen)
+	if gain == nil {
+		return "", nil
+	}
+	return describeGain(*gain), sourcesArgs{}.spellCommand(a.List, gain.Source)
 }
 
 func reportSources(_ sourcesArgs, s sourcesState) sourcesResults {

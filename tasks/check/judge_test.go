@@ -559,8 +559,11 @@ func TestJudge(t *testing.T) {
 			want:   "warning recording-unusable cluster", cause: "no backup is among them", command: "etcdplay run backup",
 		},
 		"an earlier release has recorded a break": {
-			change: func(f *fixture) { f.addBreak(sources.Break{IsUnconfirmed: true}) },
-			want:   "warning history-changed cluster", cause: "may have lost writes",
+			change: func(f *fixture) {
+				f.Cluster.Members[0].Revision = 5
+				f.addBreak(sources.Break{IsUnconfirmed: true})
+			},
+			want: "warning history-changed cluster", cause: "may have lost writes",
 		},
 		"unread backups": {
 			change: func(f *fixture) { f.addBackups("offsite", 0, errors.New("bucket x: 503\nslow down")) },

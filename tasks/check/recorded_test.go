@@ -35,7 +35,11 @@ func TestRecordedFacts(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(drills)) {
 		got = fmt.Appendf(got, "%s\n", name)
 		for i, f := range drills[name] {
-			r := judge(f)
+			recorded := fixture{f}
+			if f.Sources.Sources == nil { // older recordings have only the destinations
+				recorded.listSources()
+			}
+			r := judge(recorded.Facts)
 			got = fmt.Appendf(got, "  check %d: %s", i+1, listDecisions(r))
 			for _, found := range r.Findings {
 				if !strings.HasSuffix(found.Cause, ".") || !strings.HasSuffix(found.Cure, ".") {

@@ -12,6 +12,7 @@ import (
 // emptyDisks lets all members start without data twice. The first loss is accepted, and the second is repaired.
 func emptyDisks(c *cluster) {
 	r := c.startRecorder("state")
+	c.awaitRestorable()
 	c.endHistory()
 	reached := c.awaitRestorable()
 	c.expectLoss(false)

@@ -136,6 +136,9 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 		next = "To list the keys of the newest backup: " + selectionOf(ui, inv, newest.Cluster).Command("keys", "ls", "--from", name)
 		next += "\nTo restore deleted keys into the live cluster: " + selectionOf(ui, inv, newest.Cluster).Command("run", "restore-keys", "--var", "prefix=PREFIX", "--var", "from="+name)
 		next += "\nTo replace all data with the newest backup: " + selectionOf(ui, inv, newest.Cluster).Command("run", "restore-v3", "--var", "snapshot="+name)
+		if clause, command := backup.NewAccount(places, time.Now()).DescribeGain(*newest); clause != "" {
+			next += "\n" + engine.Capitalize(clause) + ": " + selectionOf(ui, inv, newest.Cluster).Command(command...)
+		}
 		if slices.ContainsFunc(all, func(b backup.Backup) bool { return b.Name == newest.Name && b.HasFiles() }) {
 			next += "\nTo extract its Kubernetes files: " + selectionOf(ui, inv, newest.Cluster).Command("backups", "--extract", "files", "--name", newest.Name)
 		} else if newest.Kubernetes {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
