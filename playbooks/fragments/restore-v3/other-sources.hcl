@@ -1,6 +1,7 @@
 # Whether another source has writes that the snapshot lacks. The headline says so.
 locals {
   surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
+  compared  = etcd::loss(task.data, task.before, cluster.members[*].name, local.saves ? null : local.offered)
   remarks   = join("", [for text in task.other_sources.remarks : "; ${text}"])
 }
 
@@ -12,6 +13,6 @@ task "etcd_sources" "other_sources" {
   backup     = task.fetch.name
   latest     = local.moment == "latest"
   member_ids = local.offered.member_ids
-  own_file   = local.saves ? false : !local.loss.other_history && local.loss.saved == local.revision
+  own_file   = !local.compared.other_history && local.compared.saved == local.offered.revision
   lost       = local.lost
 }
