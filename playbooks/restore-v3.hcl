@@ -19,13 +19,13 @@ headline {
 variable "snapshot" {
   type        = string
   default     = null
-  description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or the absolute path of a snapshot, on this machine or on the host in snapshot_on. Default: the moment in at, or else a new snapshot from a member that still runs."
+  description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or at:MOMENT. Or a snapshot or a data directory: its path on this machine, or HOST:/PATH. Default: the moment in at, or else a new snapshot from a member that still runs."
 }
 
 variable "at" {
   type        = string
   default     = null
-  description = "A moment of a continuous backup, instead of snapshot: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z."
+  description = "A moment of a continuous backup, instead of snapshot: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z or '10 minutes ago'."
 }
 
 include "recovery/options" {}
@@ -52,7 +52,7 @@ phase "evidence" {
 
   task "etcd_remains" "before" {
     lost          = local.lost
-    survivor      = var.snapshot == local.given_data ? local.given_host : null
+    survivor      = local.is_own_data ? local.given_host : null
     even_if_other = var.even_if_other
   }
 
@@ -79,7 +79,7 @@ phase "prepare" {
 
   task "upload" "send" {
     when      = target.name != local.source || !local.saves
-    from      = coalesce(local.snapshot, local.saved_file)
+    from      = coalesce(local.offered.path, local.saved_file)
     from_host = local.source
     path      = local.file
     sha256    = coalesce(local.offered.sha256, task.save.sha256)
@@ -92,7 +92,7 @@ phase "prepare" {
     on              = local.restored[0]
     path            = local.file
     server_version  = local.server
-    skip_hash_check = var.snapshot_from_data_dir
+    skip_hash_check = local.unhashed
   }
 
   # 4. etcdctl snapshot restore. The copy that was sent becomes the database, unless a site's task may still need it.
@@ -109,7 +109,7 @@ phase "prepare" {
     mark_compacted        = local.bump > 0
     last_revision         = local.raises && !task.before.quorum ? local.left.highest : null # or it changes after the plan
     server_version        = local.server
-    skip_hash_check       = var.snapshot_from_data_dir
+    skip_hash_check       = local.unhashed
     timeout               = "2h"
   }
 

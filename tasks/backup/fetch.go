@@ -278,6 +278,9 @@ func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetch
 		planned.Summary = fmt.Sprintf("%s, %s, built from the continuous backup", moment{f.Built.Revision, f.Built.Time}, keyCount(f.Built.Keys))
 		planned.Details = f.listFacts()
 	}
+	if m, _ := parseMoment(a.At); !m.time.IsZero() { // without at there is no time
+		plans.AddDetails(&planned, "asked for", []string{showTime(m.time)})
+	}
 	plans.AddDetails(&planned, "warning", f.Doubts)
 	plans.AddDetails(&planned, "note", f.Notes)
 	if a.ClusterID == "" && p.Cluster.ID == "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/when"
 )
 
 // latest stands for the newest backup.
@@ -87,7 +88,9 @@ func chooseNamed(all []Backup, name string) (c choice, err error) {
 		return c, errors.New(strings.Join(problems, "; "))
 	}
 	why := fmt.Sprintf("there is no backup %q", name)
-	if strings.ContainsAny(name, "/.") {
+	if remedy := when.Advise(name, time.Now()); remedy != "" {
+		why += ". " + remedy
+	} else if strings.ContainsAny(name, "/.") {
 		why += "; for a snapshot in a file, pass its absolute path"
 	} else if !engine.IsRunID(name) {
 		why += "; a time needs a time zone, such as 2026-12-24T02:00Z"
@@ -95,18 +98,14 @@ func chooseNamed(all []Backup, name string) (c choice, err error) {
 	return c, fmt.Errorf("%w: %s", errNoBackup, why)
 }
 
-// parseTime reads a time in one of the forms that etcdplay prints. A minute, and a day in UTC, stand for
+// parseTime reads an absolute time or a day. A minute, and a day in UTC, stand for
 // their last second. A time needs its zone: to guess it could choose a backup from after the damage.
 func parseTime(text string) (until time.Time, ok bool) {
-	text = normalizeTime(text)
-	for layout, length := range map[string]time.Duration{
-		time.RFC3339: time.Second, engine.IDTime: time.Second, minuteLayout: time.Minute, time.DateOnly: 24 * time.Hour,
-	} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t.Add(length - time.Second), true
-		}
+	if day, err := time.Parse(time.DateOnly, strings.TrimSpace(text)); err == nil {
+		return day.Add(24*time.Hour - time.Second), true
 	}
-	return time.Time{}, false
+	t, precision, ok := when.ParseAbsolute(text)
+	return t.Add(precision - time.Second), ok
 }
 
 func showTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

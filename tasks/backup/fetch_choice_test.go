@@ -41,7 +41,7 @@ func TestChoose(t *testing.T) {
 		{"2026-12-21 02:15:00 UTC", all[3].Name, 2, 0},
 		{"2026-12-21 02:14:59 UTC", old, 1, 0},
 		{"20261221T021500Z", all[3].Name, 2, 0},
-		{"2026-12-21 02:15", "a time needs a time zone", 0, 0},
+		{"2026-12-21 02:15", "A time needs a time zone", 0, 0},
 		{"2026-12-20", old, 1, 0},
 		{"2027-01-01", all[3].Name, 2, 3},
 		{old, old, 1, 0},

@@ -1,12 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/when"
 )
 
 // momentPrefix makes a moment of a text that could also name a backup, as in at:latest.
@@ -27,12 +28,11 @@ func parseMoment(text string) (moment, error) {
 	if revision, err := strconv.ParseInt(text, 10, 64); err == nil && revision > 0 {
 		return moment{revision: revision}, nil
 	}
-	for _, layout := range []string{time.RFC3339, engine.IDTime, minuteLayout} {
-		if t, err := time.Parse(layout, normalizeTime(text)); err == nil && !t.IsZero() {
-			return moment{time: t}, nil
-		}
+	if t, _, ok := when.ParseAbsolute(text); ok {
+		return moment{time: t}, nil
 	}
-	return moment{}, fmt.Errorf("%q is not a moment to restore. Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z", text)
+	const forms = "Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z"
+	return moment{}, fmt.Errorf("%q is not a moment to restore. %s", text, cmp.Or(when.Advise(text, time.Now()), forms))
 }
 
 func (m moment) isLatest() bool { return m.revision == 0 && m.time.IsZero() }
@@ -55,11 +55,4 @@ func spellMoment(l engine.Look) func(value any) string {
 		prefix = momentPrefix
 	}
 	return func(value any) string { return fmt.Sprint(prefix, value) }
-}
-
-const minuteLayout = "2006-01-02T15:04Z07:00"
-
-// normalizeTime turns the form of showTime into that of RFC 3339.
-func normalizeTime(text string) string {
-	return strings.Replace(strings.Replace(strings.TrimSpace(text), " UTC", "Z", 1), " ", "T", 1)
 }

@@ -135,12 +135,12 @@ func TestChooseTarget(t *testing.T) {
 }
 
 func TestParseMoment(t *testing.T) {
-	for _, text := range []string{"2026-11-22T10:05:00Z", "2026-11-22T11:05+01:00", "2026-11-22 10:05:00 UTC", "20261122T100500Z"} {
+	for _, text := range []string{"2026-11-22T10:05:00Z", "2026-11-22T11:05+01:00", "2026-11-22 10:05:00 UTC", "20261122T100500Z", "Sun Nov 22 10:05:00 UTC 2026"} {
 		if got, err := parseMoment(text); err != nil || !got.time.Equal(minute(5)) {
 			t.Errorf("%q: got %v, %v, want %v", text, got, err, minute(5))
 		}
 	}
-	for _, text := range []string{"", "0", "-1", "2026-11-22", "2026-11-22T10:05:00", "10:05", "0001-01-01T00:00:00Z", testRun} {
+	for _, text := range []string{"", "0", "-1", "2026-11-22", "2026-11-22T10:05:00", "10:05", "5 minutes ago", "0001-01-01T00:00:00Z", testRun} {
 		if got, err := parseMoment(text); err == nil {
 			t.Errorf("%q: got %v, want an error", text, got)
 		}

@@ -1,12 +1,8 @@
 package keyspace
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
+	"time"
 
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
 )
 
@@ -16,29 +12,26 @@ type Source struct{ name keysource.Name }
 // ParseSource reads a name from the table in docs/how-to/keys.md#sources. A text that is no other source is a path,
 // which may be relative to the working directory.
 func ParseSource(text string) (Source, error) {
-	isRelative := strings.HasPrefix(text, "./") || strings.HasPrefix(text, "../")
-	name, err := keysource.Parse(text)
-	if err == nil && !isRelative {
-		return Source{name}, nil
-	}
-	if strings.HasPrefix(text, keysource.SpellMoment("")) && !exists(text) {
-		return Source{}, err
-	}
-	path, err := filepath.Abs(text)
-	if err != nil {
-		return Source{}, err
-	}
-	name, err = keysource.Parse(path)
-	if err == nil && (strings.Contains(text, "/") || exists(name.Text)) {
-		return Source{name}, nil
-	}
-	return Source{}, fmt.Errorf("%q is neither a source nor a file. Use live, a revision above 0, deletion@REVISION, latest, a name from %s, "+
-		"a time such as 2026-12-24 or 2026-12-24T02:00Z, the path of a snapshot or a data directory, or HOST:/PATH", text, advice.Inline("backups"))
+	name, err := keysource.ParseTyped(text, time.Now())
+	return Source{name}, err
 }
 
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
+// SpellMoment returns the source for a moment of a continuous backup, which may begin with at: already.
+func SpellMoment(at string) string { return keysource.SpellMoment(at) }
+
+// PinSource makes the path or the time in a typed source absolute, so that a task can read it later and in another
+// directory. Any other text stays as it is.
+func PinSource(text string, now time.Time) string { return keysource.Pin(text, now) }
+
+// PinMoment is PinSource for a moment, which it returns without at:.
+func PinMoment(text string, now time.Time) string { return keysource.PinMoment(text, now) }
+
+// PinSnapshot is PinSource where a whole snapshot is needed. It refuses a source that has only keys.
+func PinSnapshot(text string, now time.Time) (string, error) { return keysource.PinSnapshot(text, now) }
+
+// IsBackup reports whether the source is a backup, or a moment of a continuous backup.
+func (s Source) IsBackup() bool {
+	return s.name.Kind == keysource.Backup || s.name.Kind == keysource.Recorded
 }
 
 // NeedsInventory reports whether the source is anything but a file or a directory on this machine.

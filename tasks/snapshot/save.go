@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -247,6 +248,9 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 	r, err := saveFirst(ctx, h.Look, a, s, save)
 	if err == nil && r.Size >= memo.Large {
 		noteChecked(h.Look, memo.Stamp(ctx, h.Host, a.Path), r.Contents)
+	}
+	if len(r.Warnings) > 0 && h.Warn != nil {
+		h.Warn("The snapshot may be damaged", "In the snapshot from "+r.Endpoint+", "+strings.Join(r.Warnings, "; ")+".")
 	}
 	s.Record = &r
 	return s.results(a), err

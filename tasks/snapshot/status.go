@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -19,7 +20,8 @@ func Status() *engine.Type {
 		Name: "etcd_snapshot_status",
 		Doc: "Checks a snapshot and describes its contents. It verifies the checksum at the end, then every page of the " +
 			"database, and never opens the file for writing. The task fails if the file is not a complete snapshot. " +
-			"Like the other types, it also reads one that is packed with zip, tar, gzip or zstd.",
+			"Like the other types, it also reads one that is packed with zip, tar, gzip or zstd. " +
+			"For the data directory of a stopped member, it checks the database in it, which has no checksum.",
 		Effect: engine.Read, Where: engine.Either, Retryable: true, Timeout: defaultTimeout,
 		Usual: engine.Usual{Seconds: 0.35, PerGiB: 2},
 		Check: checkStatus, Prepare: prepareStatus, Observe: observeStatus, Report: reportStatus, Plan: planStatus,
@@ -27,13 +29,13 @@ func Status() *engine.Type {
 }
 
 type statusArgs struct {
-	Path          string  `play:"path,required,abspath,nosecret" doc:"The path of the snapshot."`
+	Path          string  `play:"path,required,abspath,nosecret" doc:"The path of the snapshot, or of a data directory."`
 	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck bool    `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory. Its pages are checked, but its content cannot be verified." default:"false"`
 }
 
 type statusResults struct {
-	Path         string   `play:"path" doc:"The path of the snapshot."`
+	Path         string   `play:"path" doc:"The path of the snapshot; for a data directory, that of its database."`
 	SHA256       string   `play:"sha256" doc:"The SHA-256 of the whole file."`
 	Size         int64    `play:"size" doc:"The size of the whole file in bytes; of a packed one, after unpacking."`
 	Hash         string   `play:"hash" doc:"The hash that etcdutl prints. A restored member has another one."`
@@ -66,12 +68,14 @@ type statusRequest struct {
 // statusAnswer is its answer.
 type statusAnswer struct {
 	Contents
+	Database     string `json:"database,omitempty"` // its path, if the request names a data directory
 	HasUser      bool   `json:"has_user,omitempty"`
 	PasswordHash []byte `json:"password_hash,omitempty"` // of that user; it must not be shown or stored
 }
 
 type statusState struct {
 	Contents
+	Database     string `json:"database,omitempty"` // as in statusAnswer
 	LoginProblem string `json:"login_problem,omitempty"`
 	LoginUnused  bool   `json:"login_unused,omitempty"`
 }
@@ -97,7 +101,7 @@ func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusSt
 	if err != nil {
 		return c, err
 	}
-	c = statusState{Contents: read.Contents, LoginProblem: loginProblem(l.Cluster, read), LoginUnused: !read.Auth && l.Cluster.Auth.Username != ""}
+	c = statusState{Contents: read.Contents, Database: read.Database, LoginProblem: loginProblem(l.Cluster, read), LoginUnused: !read.Auth && l.Cluster.Auth.Username != ""}
 	return c, checkServerFits(c.Version, ptr.Or(a.ServerVersion, ""))
 }
 
@@ -136,7 +140,7 @@ func readStatus(ctx context.Context, l engine.Look, q statusRequest) (read statu
 
 func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
-		Path: a.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
+		Path: cmp.Or(c.Database, a.Path), SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
 		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
 	}
@@ -149,6 +153,9 @@ func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned,
 	planned := engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, describeContents(c.Contents)), Evidence: true}
 	plans.AddDetails(&planned, "warning", c.Warnings)
 	plans.AddDetails(&planned, "note", listWarnings(c.Contents))
+	if c.Database != "" {
+		plans.AddDetails(&planned, "note", []string{"only the database of this data directory is used: if its etcd was killed, the writes of the last moment may be only in the WAL"})
+	}
 	return planned, reportStatus(a, c)
 }
 

@@ -93,28 +93,6 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	return r, writeTrialRecord(root.Path(trialPath(q.Snapshot)), r)
 }
 
-func seedPractice(ctx context.Context, _ onhost.Root, m PracticeMember) (done struct{}, err error) {
-	if err := checkServerFits(m.Contents.Version, m.Version); err != nil {
-		return done, err
-	}
-	if err := checkSpace(m.DataDir, m.Contents.Size+walSpace); err != nil {
-		return done, err
-	}
-	f, err := dbfile.Open(ctx, "", m.Snapshot, "")
-	if err != nil {
-		return done, err
-	}
-	defer f.Close()
-	err = restoreFile(f, etcdutl.RestoreConfig{
-		Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
-		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token,
-	})
-	if err != nil {
-		return done, err
-	}
-	return done, prepareData(filepath.Join(m.DataDir, databaseIn))
-}
-
 // makeScratch creates the scratch directory.
 func makeScratch(dir string, size int64, own bool) error {
 	if own {

@@ -4,8 +4,11 @@ package snapshot
 
 import (
 	"context"
+	"io/fs"
 	"net"
+	"os"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/rebuild"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
@@ -25,6 +28,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define(rebuild.Verb, rebuild.Build),
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
+		onhost.Define("snapshot-practice-copy", copyForPractice),
 		onhost.Define("data-dir", datadir.Read),
 		onhost.Define("data-dir-usage", datadir.ReadUsage),
 		onhost.Define("data-dir-database", datadir.ReadDatabase),
@@ -66,6 +70,12 @@ func readPagesOnHost(ctx context.Context, _ onhost.Root, q pagesRequest) (Conten
 }
 
 func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (a statusAnswer, err error) {
+	if a.Database, err = findInDataDir(root, q.Path); err != nil {
+		return a, err
+	}
+	if a.Database != "" {
+		q.Path, q.Unhashed = a.Database, true
+	}
 	f, err := dbfile.Open(ctx, root, q.Path, "")
 	if err != nil {
 		return a, err
@@ -77,4 +87,20 @@ func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (a statusA
 	}
 	a.PasswordHash, a.HasUser, err = dbfile.ReadPasswordHash(f.Path, q.User)
 	return a, err
+}
+
+// findInDataDir returns the path of the database in a data directory; "" if dir is not a directory.
+func findInDataDir(root onhost.Root, dir string) (string, error) {
+	readMode := func(path string) (fs.FileMode, error) {
+		info, err := os.Stat(root.Path(path))
+		if err != nil {
+			return 0, err
+		}
+		return info.Mode(), nil
+	}
+	if mode, _ := readMode(dir); !mode.IsDir() { // dbfile.Open reports the error
+		return "", nil
+	}
+	file, _, err := etcddb.Find(dir, dir, readMode)
+	return file, err
 }

@@ -100,6 +100,7 @@ func (r result) text() string { return strings.Join(strings.Fields(r.stdout+" "+
 func (c *cluster) run(program string, args ...string) result {
 	c.t.Helper()
 	command := exec.CommandContext(c.context(), program, args...)
+	command.Dir = c.dir
 	command.Env = append(os.Environ(), "XDG_STATE_HOME="+c.dir, "ETCDPLAY_INVENTORY="+c.box.Inventory(), "NO_COLOR=1")
 	var stdout, stderr bytes.Buffer
 	command.Stdout = &stdout

@@ -39,8 +39,8 @@ locals {
 
 task "confirm" "right_backup" {
   when    = length(local.doubts) > 0
-  message = var.at == null ? local.other_backup : local.other_moment
-  typed   = var.at == null ? "use backup ${task.fetch.name}" : "use revision ${task.fetch.revision}"
+  message = local.wanted_moment == null ? local.other_backup : local.other_moment
+  typed   = local.wanted_moment == null ? "use backup ${task.fetch.name}" : "use revision ${task.fetch.revision}"
 }
 
 include "recovery/questions" {}

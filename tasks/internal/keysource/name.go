@@ -1,14 +1,17 @@
 package keysource
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/when"
 )
 
 // Kind says where a source has its keys.
@@ -75,12 +78,17 @@ func Parse(text string) (Name, error) {
 	return n, nil
 }
 
-// SpellMoment returns the source for a moment of a continuous backup: latest, a revision or a time.
-func SpellMoment(at string) string { return momentPrefix + at }
+// SpellMoment returns the source for a moment of a continuous backup: latest, a revision or a time. The moment
+// may have its prefix already.
+func SpellMoment(at string) string { return momentPrefix + strings.TrimPrefix(at, momentPrefix) }
 
 func refuseName(text string) error {
 	if at, isMoment := strings.CutPrefix(text, momentPrefix); isMoment {
-		return fmt.Errorf("%q is not a recorded moment. Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z", at)
+		const forms = "Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z"
+		return fmt.Errorf("%q is not a recorded moment. %s", at, cmp.Or(when.Advise(at, time.Now()), forms))
+	}
+	if remedy := when.Advise(text, time.Now()); remedy != "" {
+		return fmt.Errorf("%q is not a source. %s", text, remedy)
 	}
 	return fmt.Errorf("%q is not a source. Use a revision above 0, deletion@REVISION, latest, a name from %s, a time such as 2026-12-24 or "+
 		"2026-12-24T02:00Z, at:MOMENT, the absolute path of a snapshot or a data directory, or HOST:/PATH", text, advice.Inline("backups"))

@@ -1,4 +1,4 @@
-// Package when reads a time as an operator pastes or types it. It never guesses a time zone, and does not read the clock.
+// Package when reads a time as an operator pastes or types it. It must not know the clock, and never guesses a time zone.
 package when
 
 import (
@@ -18,14 +18,23 @@ func Parse(text string, now time.Time) (time.Time, error) {
 	if age, ok := parseAge(text); ok {
 		return now.Add(-age).Truncate(time.Second).UTC(), nil
 	}
-	plain := strings.Join(strings.Fields(text), " ")
-	if t, ok := parseIn(plain, clearZones, time.UTC); ok {
-		return t.UTC(), nil
+	if t, _, ok := ParseAbsolute(text); ok {
+		return t, nil
 	}
-	if t, ok := parseLocal(plain, now); ok {
+	if t, ok := parseLocal(text, now); ok {
 		return time.Time{}, fmt.Errorf("%q %w. %s", text, ErrNoZone, suggest(t))
 	}
 	return time.Time{}, fmt.Errorf(`%q is not a time. Use a time in UTC or with a numeric zone, such as 2026-12-24T14:05:00Z, or an age such as "10 minutes ago"`, text)
+}
+
+// ParseAbsolute is Parse without ages. precision is a minute for a time without seconds, and else a second.
+func ParseAbsolute(text string) (t time.Time, precision time.Duration, ok bool) {
+	t, layout := parseIn(text, clearZones, time.UTC)
+	precision = time.Minute
+	if strings.Contains(layout, "05") {
+		precision = time.Second
+	}
+	return t.UTC(), precision, layout != ""
 }
 
 // IsRelative reports whether text is an age, which means another time whenever it is read.
@@ -52,33 +61,35 @@ var layouts = []string{
 // clearZones mean the same everywhere. An abbreviation such as IST does not, and package time would take it for UTC.
 var clearZones = []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " Z07", " UTC", " GMT", " -0700 MST"}
 
-func parseIn(text string, zones []string, location *time.Location) (time.Time, bool) {
+// parseIn also returns the layout that fits; "" if none does.
+func parseIn(text string, zones []string, location *time.Location) (time.Time, string) {
+	text = strings.Join(strings.Fields(text), " ")
 	for _, layout := range layouts {
 		for _, zone := range zones {
 			t, err := time.ParseInLocation(strings.Replace(layout, "ZONE", zone, 1), text, location)
 			if err == nil && !t.IsZero() {
-				return t, true
+				return t, layout
 			}
 		}
 	}
-	return time.Time{}, false
+	return time.Time{}, ""
 }
 
 // parseLocal reads a time without a zone, or with the abbreviation of now's zone, as a time of that zone.
 // A time of day is the last one that has passed.
 func parseLocal(text string, now time.Time) (time.Time, bool) {
 	here := now.Location()
-	if t, ok := parseIn(text, []string{"", " MST"}, here); ok {
+	if t, layout := parseIn(text, []string{"", " MST"}, here); layout != "" {
 		return t, t.Location() == here
 	}
 	if t, err := time.ParseInLocation(time.DateOnly, text, here); err == nil {
 		return t, true
 	}
-	t, ok := parseIn(now.Format(time.DateOnly)+" "+text, []string{""}, here)
+	t, layout := parseIn(now.Format(time.DateOnly)+" "+text, []string{""}, here)
 	if t.After(now) {
 		t = t.AddDate(0, 0, -1)
 	}
-	return t, ok
+	return t, layout != ""
 }
 
 func suggest(local time.Time) string {
@@ -87,4 +98,15 @@ func suggest(local time.Time) string {
 		return "If you mean UTC, pass " + inUTC
 	}
 	return fmt.Sprintf("Pass %s for this machine's time zone, or %s for UTC", local.Format(time.RFC3339), inUTC)
+}
+
+// Advise returns a sentence on what to pass instead of a text that ParseAbsolute refuses; "" if the text is not a time at all.
+func Advise(text string, now time.Time) string {
+	if t, err := Parse(text, now); err == nil {
+		return "An age cannot be used here, since it would mean another time after a resume. Pass " + t.Format(time.RFC3339)
+	}
+	if t, ok := parseLocal(text, now); ok {
+		return "A time needs a time zone. " + suggest(t)
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package keyscmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -46,6 +47,8 @@ func (c *command) connect(ctx context.Context, sources []keyspace.Source) (engin
 			pool.Close()
 			return engine.Look{}, nil, err
 		}
+	} else if slices.ContainsFunc(sources, keyspace.Source.IsBackup) {
+		cluster.ID = cmp.Or(c.askClusterID(ctx, inv, cluster, scrub), cluster.ID)
 	}
 	state, _ := c.ui.Site.StateDir() // only a backup needs one, and then says so
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Version: site.Version()}

@@ -90,7 +90,7 @@ func (c *command) queryPattern(args []string, print func(ctx context.Context, s 
 // spellFrom returns the source of --from or --at.
 func (c *command) spellFrom() string {
 	if c.at != "" {
-		return "at:" + c.at
+		return keyspace.SpellMoment(c.at)
 	}
 	return c.from
 }

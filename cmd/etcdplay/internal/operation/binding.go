@@ -89,6 +89,11 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	}
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	b.makePathsAbsolute(&src)
+	if src.Past == nil && src.job == nil { // a job has neither the directory nor the time of its command
+		if b.values.Vars, err = PinSources(b.playbook, b.values, b.Identity.StartedAt); err != nil {
+			return nil, err
+		}
+	}
 	program, ds := b.bindValues(&src)
 	if ds.HasErrors() && src.askValues != nil {
 		if missing := b.findMissing(); missing != nil {

@@ -29,10 +29,11 @@ func (req *Request) FormatCommand(public, values []string) string {
 	}
 	for _, v := range req.Vars {
 		name := nameOfValue(v)
+		bound := findValue(public, name) // with an absolute path or time
 		switch {
 		case slices.ContainsFunc(values, func(other string) bool { return strings.HasPrefix(other, name+"=") }):
-		case slices.Contains(public, v):
-			words = append(words, "--var", v)
+		case bound >= 0:
+			words = append(words, "--var", public[bound])
 		default:
 			words = append(words, "--var", name+"=VALUE")
 		}

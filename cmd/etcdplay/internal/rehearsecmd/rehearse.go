@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/page"
@@ -47,6 +48,9 @@ type rehearsing struct {
 	fetched bool                 // it is from the real backups
 	scrub   *runs.Scrubber       // of the plan against the real hosts; nil if there is none
 	result  rehearsal.Result
+
+	password            string // of root in each further sandbox; "" for a new one
+	hasWrongCredentials bool   // the inventory's do not fit the snapshot to restore
 }
 
 func Rehearse(ui *console.Console) *cobra.Command {
@@ -87,7 +91,7 @@ version there that can read the snapshot.`,
 	}
 	ui.AddTargetFlags(cmd, &r.Target)
 	sandboxcmd.AddEtcdFlag(cmd, &r.etcds)
-	cmd.Flags().StringVar(&r.snapshot, "snapshot", "", "start with the data of the snapshot `FILE`, or of a backup: latest, its name, a time, or at:MOMENT")
+	cmd.Flags().StringVar(&r.snapshot, "snapshot", "", "start with the data of a snapshot `FILE`, a data directory, or a backup: latest, its name, a time, or at:MOMENT")
 	cmd.Flags().StringArrayVar(&r.wreck, "wreck", nil, "before the run, kill the member on `HOST` and corrupt its data; may be repeated")
 	cmd.Flags().StringArrayVar(&r.stop, "stop", nil, "before the run, power off `HOST`; may be repeated")
 	cmd.Flags().BoolVar(&r.readHosts, "read-hosts", false, "first read the real hosts, and set up the sandbox's hosts like them")
@@ -116,6 +120,10 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 	if err != nil {
 		return err
 	}
+	r.Vars, err = operation.PinSources(pb, hcl.Values{Files: r.VarsFiles, Env: ui.Site.Environ, Vars: r.Vars}, r.result.Began)
+	if err != nil {
+		return err
+	}
 	in := ui.CatchSignals()
 	defer in.Stop()
 	if r.readHosts {
@@ -128,6 +136,9 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	if err := r.pinSnapshot(); err != nil {
+		return err
+	}
 	r.snapshot = cmp.Or(r.snapshot, r.findNamedBackup(pb, ui.Site.Environ))
 	if r.snapshot != "" {
 		if err := beginWithSnapshot(in.Ctx, ui, &r, dir, &r.options); err != nil {
@@ -167,7 +178,7 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 	if pageErr := printRehearsal(ui, &r, run); pageErr != nil {
 		return pageErr
 	}
-	if r.readHosts && r.result.Fails() {
+	if (r.readHosts || r.hasWrongCredentials) && r.result.Fails() {
 		return exit.With(runs.ExitFailed)
 	}
 	return err

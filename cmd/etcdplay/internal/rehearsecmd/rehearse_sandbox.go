@@ -44,7 +44,7 @@ func readSite(ui *console.Console, ref string, r *rehearsing) error {
 func makeTwin(ctx context.Context, ui *console.Console, r *rehearsing, dir string, progress func(string)) (*sandbox.Sandbox, error) {
 	o := r.options
 	o.Dir, o.Progress = dir, progress
-	s, err := sandboxcmd.Make(ctx, ui, o)
+	s, err := sandboxcmd.MakeWithPassword(ctx, ui, o, r.password)
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +107,9 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 		return nil, err
 	}
 	r.addPassword(pb, s, ui.Site.Environ)
+	if err := r.fitCredentials(ctx, ui, pb, s, dir); err != nil {
+		return nil, err
+	}
 	t := r.Target
 	t.Inventory, t.Cluster = s.Inventory(), ""
 	load := rehearsal.StartLoad(s, dialTwin)

@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/keyspace"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -59,12 +61,33 @@ func beginWithSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, 
 	return nil
 }
 
+// pinSnapshot turns the value of --snapshot into an absolute path, a backup or a moment. A file that exists wins over
+// any other meaning of its name.
+func (r *rehearsing) pinSnapshot() (err error) {
+	if r.snapshot == "" {
+		return nil
+	}
+	if _, err := os.Stat(r.snapshot); !errors.Is(err, fs.ErrNotExist) {
+		r.snapshot, err = filepath.Abs(r.snapshot)
+		return err
+	}
+	if r.snapshot, err = keyspace.PinSnapshot(r.snapshot, r.result.Began); err != nil {
+		return exit.Usagef("", "%s", exit.Sentence(err))
+	}
+	source, err := keyspace.ParseSource(r.snapshot)
+	switch {
+	case err != nil:
+		return exit.Usagef("", "%s", exit.Sentence(err))
+	case source.NeedsInventory() && !source.IsBackup():
+		return exit.Usagef("Copy it to this machine, and pass its path.", "%s is on a real host, from which a rehearsal copies no data.", r.snapshot)
+	}
+	return nil
+}
+
 // findSnapshot returns the path of the snapshot, and what it is.
 func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir string) (file, what string, err error) {
-	_, err = os.Stat(r.snapshot)
-	if !errors.Is(err, fs.ErrNotExist) || !backup.IsChoice(r.snapshot) {
-		file, err = filepath.Abs(r.snapshot)
-		return file, "snapshot " + r.snapshot, err
+	if filepath.IsAbs(r.snapshot) {
+		return r.snapshot, "snapshot " + r.snapshot, nil
 	}
 	r.fetched = true
 	ui.Screen.Show("  fetching the backup")
@@ -80,7 +103,7 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 	if err != nil {
 		return "", "", err
 	}
-	if strings.HasPrefix(r.snapshot, momentPrefix) {
+	if strings.HasPrefix(r.snapshot, keyspace.SpellMoment("")) {
 		for _, n := range notes {
 			ui.Notice("rehearsal", "", fmt.Sprintf("Revision %d: %s.", b.Revision, n))
 		}
@@ -100,7 +123,7 @@ func (r *rehearsing) findNamedBackup(pb *hcl.Playbook, environ []string) string 
 		case namesBackup(pb, in):
 			return in.Value.AsString()
 		case namesMoment(pb, in):
-			return momentPrefix + in.Value.AsString()
+			return keyspace.SpellMoment(in.Value.AsString())
 		}
 	}
 	return ""
@@ -112,12 +135,9 @@ func namesBackup(pb *hcl.Playbook, in engine.Input) bool {
 	return isSource && pb.Serves(engine.FetchesBackup) && isBackup(in.Value)
 }
 
-// momentPrefix begins a moment of a continuous backup, where a backup could be named too.
-const momentPrefix = "at:"
-
 // namesMoment reports whether the value of a variable chooses a moment of the cluster's continuous backup.
 func namesMoment(pb *hcl.Playbook, in engine.Input) bool {
 	isText := in.Value.Type() == cty.String && in.Value.IsKnown() && !in.Value.IsNull() && !in.Value.IsMarked()
 	isSource := in.Name == site.ShippedVariable(pb, "at") && pb.Serves(engine.FetchesBackup)
-	return isSource && isText && backup.IsChoice(momentPrefix+in.Value.AsString())
+	return isSource && isText && backup.IsChoice(keyspace.SpellMoment(in.Value.AsString()))
 }

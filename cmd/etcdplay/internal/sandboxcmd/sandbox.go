@@ -144,6 +144,11 @@ const seedTimeout = time.Hour
 
 // Make creates a sandbox and starts it. Without o.Progress, the screen shows how far it is.
 func Make(ctx context.Context, ui *console.Console, o sandbox.Options) (*sandbox.Sandbox, error) {
+	return MakeWithPassword(ctx, ui, o, "")
+}
+
+// MakeWithPassword is Make with a given password for root, if the sandbox has authentication; "" means a new one.
+func MakeWithPassword(ctx context.Context, ui *console.Console, o sandbox.Options, password string) (*sandbox.Sandbox, error) {
 	timeout := upTimeout
 	if o.Seed != nil {
 		timeout = seedTimeout
@@ -157,6 +162,11 @@ func Make(ctx context.Context, ui *console.Console, o sandbox.Options) (*sandbox
 	s, err := sandbox.Up(ctx, o)
 	if err != nil {
 		return nil, err
+	}
+	if o.Auth && password != "" {
+		if err := os.WriteFile(s.PasswordFile(), []byte(password+"\n"), 0o600); err != nil {
+			return nil, errors.Join(err, Remove(ctx, s))
+		}
 	}
 	if o.Auth && o.Members > 0 {
 		o.Progress("enabling authentication")

@@ -1,0 +1,80 @@
+package operation
+
+import (
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/tasks/keyspace"
+)
+
+// PinSources returns values.Vars with absolute paths and times in the variables by which a shipped playbook names its
+// source. A run and a saved plan record these values, and so mean the same later and in another directory.
+func PinSources(pb *hcl.Playbook, values hcl.Values, now time.Time) ([]string, error) {
+	vars := slices.Clone(values.Vars)
+	for name, typed := range ReadSources(pb, values) {
+		var pinned string
+		var err error
+		switch name {
+		case site.ShippedVariable(pb, "at"):
+			pinned = keyspace.PinMoment(typed, now)
+		case site.ShippedVariable(pb, "from"):
+			pinned = keyspace.PinSource(typed, now)
+		default:
+			pinned, err = keyspace.PinSnapshot(typed, now)
+		}
+		if err != nil {
+			return nil, exit.Usagef("", "%s", exit.Sentence(err))
+		}
+		if pinned == typed {
+			continue
+		}
+		if i := findValue(vars, name); i >= 0 {
+			vars[i] = name + "=" + pinned
+		} else { // it is from a file or the environment
+			vars = append(vars, name+"="+pinned)
+		}
+	}
+	return vars, nil
+}
+
+// ReadSources returns those of the shipped variables at, from and snapshot that are set, by their names in pb. It leaves
+// out a snapshot on the host in snapshot_on.
+func ReadSources(pb *hcl.Playbook, values hcl.Values) map[string]string {
+	if !pb.Serves(engine.FetchesBackup) {
+		return nil
+	}
+	names := []string{site.ShippedVariable(pb, "at"), site.ShippedVariable(pb, "from")}
+	inputs, _ := pb.Inputs(nil, values) // Bind reports wrong values
+	hasNoHost := func(in engine.Input) bool {
+		return in.Name == site.ShippedVariable(pb, "snapshot_on") && in.Value.IsNull()
+	}
+	if slices.ContainsFunc(inputs, hasNoHost) {
+		names = append(names, site.ShippedVariable(pb, "snapshot"))
+	}
+	sources := map[string]string{}
+	for _, in := range inputs {
+		file := filepath.Base(pb.Variable(in.Name).File.Name)
+		isOfRestore := file == "restore-v3.hcl" || file == "restore-keys.hcl" // a site's own variable may mean anything
+		if isOfRestore && slices.Contains(names, in.Name) && hasPlainText(in) {
+			sources[in.Name] = in.Value.AsString()
+		}
+	}
+	return sources
+}
+
+func hasPlainText(in engine.Input) bool {
+	isText := in.Value.Type() == cty.String && in.Value.IsKnown() && !in.Value.IsNull()
+	return isText && !in.Sensitive && in.Value.AsString() != ""
+}
+
+// findValue returns the index of NAME=VALUE; -1 if there is none.
+func findValue(vars []string, name string) int {
+	return slices.IndexFunc(vars, func(v string) bool { return nameOfValue(v) == name })
+}
