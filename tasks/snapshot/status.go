@@ -154,7 +154,7 @@ func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned,
 	plans.AddDetails(&planned, "warning", c.Warnings)
 	plans.AddDetails(&planned, "note", listWarnings(c.Contents))
 	if c.Database != "" {
-		plans.AddDetails(&planned, "note", []string{"only the database of this data directory is used: if its etcd was killed, the writes of the last moment may be only in the WAL"})
+		plans.AddDetails(&planned, "note", []string{"only the database of this data directory is used: it has no keys of the v2 API, and if its etcd was killed, the writes of the last moment may be only in the WAL"})
 	}
 	return planned, reportStatus(a, c)
 }

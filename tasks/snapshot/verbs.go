@@ -4,6 +4,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"net"
 	"os"
@@ -102,5 +103,8 @@ func findInDataDir(root onhost.Root, dir string) (string, error) {
 		return "", nil
 	}
 	file, _, err := etcddb.Find(dir, dir, readMode)
+	if err != nil && !errors.As(err, new(*fs.PathError)) {
+		return "", dbfile.Refuse(dbfile.CodeFormat, "%v. Use a file that etcdctl snapshot save has written", err)
+	}
 	return file, err
 }
