@@ -22,7 +22,7 @@ variable "prefix" {
 variable "from" {
   type        = string
   default     = null
-  description = "A revision of the cluster, or deletion@REVISION from `etcdplay keys deleted`. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the path of a snapshot or a data directory, or HOST:/PATH. A backup or a path may end with @REVISION. Default: the only deletion or backup that has missing keys; if there are several, you choose."
+  description = "A revision of the cluster, or deletion@REVISION from `etcdplay keys deleted`. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the path of a snapshot, a data directory or an export, or HOST:/PATH. A backup or a path may end with @REVISION. Default: the only deletion or backup that has missing keys; if there are several, you choose."
 }
 
 variable "at" {

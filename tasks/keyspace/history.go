@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
@@ -13,10 +14,12 @@ import (
 // History is the revisions that a source has not compacted yet.
 type History struct {
 	Oldest, Newest int64    // the first and the last revision whose state can be read
+	HasGaps        bool     // revisions between those two are missing; Notes names them
 	Notes          []string // what it lacks; each is a sentence without a full stop
 
-	source keysource.Name
-	rows   *keyset.History
+	source   keysource.Name
+	rows     *keyset.History
+	timeline *keysource.Timeline // nil without the recorded revisions
 }
 
 // ReadHistory returns the revisions up to that of the state. For the live cluster as it is now, it may have later ones.
@@ -26,6 +29,16 @@ func (s *State) ReadHistory(ctx context.Context) (*History, error) {
 		return nil, err
 	}
 	return &History{Oldest: rows.Oldest, Newest: rows.Newest, Notes: notes, source: s.opened.Name, rows: rows}, nil
+}
+
+// ReadRecordedHistory is ReadHistory with the compacted revisions that a continuous backup has of the live cluster, or
+// before a recorded moment. It is for ListDeletions: those revisions take no space in a database.
+func (s *State) ReadRecordedHistory(ctx context.Context) (*History, error) {
+	t, err := s.opened.ReadTimeline(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &History{Oldest: t.Oldest, Newest: t.Newest, HasGaps: len(t.Gaps) > 0, Notes: t.ListNotes(), source: s.opened.Name, rows: t.History, timeline: t}, nil
 }
 
 // Usage is what one key, or all keys of a prefix, take in a database. Sizes are bytes of names and values.
@@ -61,8 +74,9 @@ func (h *History) Measure(ctx context.Context, limit int) (Top, error) {
 
 // Deletion is one request that has deleted keys without a lease, or a series of requests for one key each.
 type Deletion struct {
-	Text        string // describes it, without a full stop
-	First, Last int64  // revisions
+	Text        string    // describes it, without a full stop
+	First, Last int64     // revisions
+	Time        time.Time // at which it was recorded; zero if that is not known
 	Keys        int
 	Missing     int    // of Keys, how many do not exist at the end of the history
 	Size        int64  // bytes of names and values
@@ -82,15 +96,25 @@ func (h *History) ListDeletions(ctx context.Context) ([]Deletion, error) {
 }
 
 func (h *History) convertDeletion(d keyset.Deletion) Deletion {
-	before, after := h.source, h.source
-	before.Revision, after.Revision = d.First-1, d.Last
+	before, after := h.nameState(d.First-1, d.Recorded), h.nameState(d.Last, time.Time{})
 	if h.source.IsInCluster() {
 		before = keysource.NameDeletion(d.Revision)
 	}
 	return Deletion{
-		Text: d.String(), First: d.First, Last: d.Last, Keys: d.Keys, Missing: d.Missing + d.Again, Size: d.Bytes,
+		Text: d.String(), First: d.First, Last: d.Last, Time: d.Recorded, Keys: d.Keys, Missing: d.Missing + d.Again, Size: d.Bytes,
 		Prefix: d.Prefix, Example: d.Example, Pattern: h.choosePattern(d), Source: Source{before}, After: Source{after},
 	}
+}
+
+func (h *History) nameState(revision int64, next time.Time) keysource.Name {
+	if h.timeline != nil && revision < h.timeline.Compacted {
+		if name, ok := h.timeline.NameState(revision, next); ok {
+			return name
+		}
+	}
+	name := h.source
+	name.Revision = revision
+	return name
 }
 
 // choosePattern returns the narrowest pattern that is known to select all keys of a deletion.

@@ -9,30 +9,33 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // Without a named source, nothing but the missing keys says what the operator wants back. So the search goes on by itself
 // only where there is one answer, and else lists the candidates. choose.go has that decision; this file gathers its facts.
 
-// findings is what the cluster's history and the newest backup say about the missing keys.
+// findings is what the cluster's history, its recording and the newest backup say about the missing keys.
 type findings struct {
-	past       *keyset.History
+	past       *keysource.Timeline
 	deletions  []keyset.Deletion
 	backups    []*keysource.Source // that were read
-	unread     error               // why newer backups, or all, were not
+	unread     error               // why newer backups or the recording were not
 	older      int                 // how many backups are older than those that were read
 	notes      []string
 	candidates []candidate
 
-	explained map[string]bool // the names of the keys whose deletion is known
-	returns   []int64         // revisions that have created a key again with its value from a backup
+	isLostUnread bool // the cluster has lost writes, and their recording could not be read
+	overwritten  overwrites
+	explained    map[string]bool // the names of the keys whose deletion is known
+	returns      []int64         // revisions that have created a key again with its value from a backup
 }
 
 // candidate is a source that has missing keys.
@@ -45,6 +48,8 @@ type candidate struct {
 	deletion *keyset.Deletion
 	backup   *keysource.Source
 	kept     *keptPlan
+	gap      *keyset.Span // in which the keys went missing
+	lost     *sources.Source
 }
 
 // compareUnnamed finds the source.
@@ -70,19 +75,24 @@ func (s *search) compareUnnamed(ctx context.Context) error {
 		return s.compareKept(ctx, *only.kept)
 	case only.backup != nil:
 		err = s.compareSource(ctx, only.backup)
+		if err == nil && s.later.text != "" {
+			return s.askForLater(f)
+		}
 		s.Source.Why = "only this backup has missing keys; no deletion in " + f.describeHistory() + " explains any"
 	default:
 		err = s.compareNamed(ctx, keysource.NameDeletion(only.deletion.Revision))
 		s.Source.Why = fmt.Sprintf("%s. No other key is missing in %s", only.text, f.describeSources())
+		f.notes = append(f.notes, f.overwritten.describe(s.args.Prefix)...)
 	}
 	s.Source.Notes = append(s.Source.Notes, slices.DeleteFunc(f.listNotes(), func(note string) bool { return slices.Contains(s.Source.Notes, note) })...)
 	return err
 }
 
 func (s *search) findCandidates(ctx context.Context) (f findings, err error) {
-	if f.past, f.notes, err = s.opener.ReadPast(ctx); err != nil {
+	if f.past, err = s.opener.ReadPast(ctx); err != nil {
 		return f, err
 	}
+	f.notes, f.unread = f.past.ListNotes(), f.past.Unread
 	if f.deletions, err = f.past.ListDeletions(ctx); err != nil {
 		return f, err
 	}
@@ -93,23 +103,80 @@ func (s *search) findCandidates(ctx context.Context) (f findings, err error) {
 		}
 		f.explained[string(k.Name)] = !k.Leased
 	}
+	if err := f.readLastRows(ctx); err != nil {
+		return f, err
+	}
 	for i, d := range f.deletions {
 		if d.Missing > 0 {
 			f.candidates = append(f.candidates, describeDeletion(&f.deletions[i]))
 		}
 	}
-	for _, kept := range s.listKept(f.past.Oldest, "") {
+	for _, kept := range s.listKept(f.past.Compacted, "") {
 		if err := f.addKept(ctx, kept); err != nil {
 			return f, err
 		}
 	}
-	s.openBackups(ctx, &f)
-	for _, b := range f.backups {
-		if err := f.addBackup(ctx, b); err != nil {
-			return f, err
+	account, err := s.opener.ReadAccount(ctx)
+	if err != nil {
+		return f, err
+	}
+	s.openBackups(ctx, &f, account)
+	if err := s.addLost(ctx, &f, account.FindLost(s.live.Cluster.ID)); err != nil {
+		return f, err
+	}
+	err = f.addStates(ctx)
+	return f, cmp.Or(err, ctx.Err())
+}
+
+// readLastRows finds the keys that were overwritten, and those that an earlier deletion does not explain because
+// they came back and vanished in a gap.
+func (f *findings) readLastRows(ctx context.Context) error {
+	for r, err := range f.past.LastRows(ctx) {
+		switch {
+		case err != nil:
+			return err
+		case r.Deleted && !f.past.Knows(r.Revision):
+			delete(f.explained, string(r.Name))
+		case r.Version > 1 && !r.Leased:
+			f.overwritten.add(r)
 		}
 	}
-	return f, ctx.Err()
+	return nil
+}
+
+// addStates adds the backups and the last moment before each gap. The newest that has a missing key explains it.
+func (f *findings) addStates(ctx context.Context) error {
+	backups := f.backups
+	for _, gap := range slices.Backward(f.past.Gaps) {
+		for ; len(backups) > 0 && backups[0].Revision > gap.After; backups = backups[1:] {
+			if err := f.addBackup(ctx, backups[0]); err != nil {
+				return err
+			}
+		}
+		if err := f.addGap(ctx, gap); err != nil {
+			return err
+		}
+	}
+	for _, b := range backups {
+		if err := f.addBackup(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *findings) addGap(ctx context.Context, gap keyset.Span) error {
+	name, ok := f.past.NameState(gap.After, time.Time{})
+	if !ok {
+		f.unread = cmp.Or(f.unread, errors.New(keysource.DescribeGap(gap)))
+		return nil
+	}
+	l, err := f.findLoss(ctx, f.past.Until(gap.After).Keys(ctx))
+	if l.unexplained > 0 {
+		text := l.describe(fmt.Sprintf("revision %d of the continuous backup, the last before a gap", gap.After))
+		f.candidates = append(f.candidates, candidate{from: name.String(), text: text, missing: l.unexplained, gap: &gap})
+	}
+	return err
 }
 
 func describeDeletion(d *keyset.Deletion) candidate {
@@ -118,34 +185,51 @@ func describeDeletion(d *keyset.Deletion) candidate {
 
 // openBackups opens the newest backup of this cluster that can be read. If that is much smaller than the one before
 // it, it may have been taken after the accident, so the last full-size backup is opened too.
-func (s *search) openBackups(ctx context.Context, f *findings) {
-	all, unlisted := backup.List(ctx, s.look, s.look.Cluster.Backups, s.look.Cluster.Name)
-	f.unread = unlisted
-	own := backup.OfCluster(all, s.live.Cluster.ID)
+func (s *search) openBackups(ctx context.Context, f *findings, account *keysource.Account) {
+	id := s.live.Cluster.ID
+	all := lists.Filter(account.Sources, func(b sources.Source) bool { return b.Kind == sources.Backup })
+	own := lists.Filter(all, func(b sources.Source) bool { return b.MayBeOf(id) })
 	if len(own) == 0 && len(all) > 0 {
 		f.notes = append(f.notes, "the backups have another cluster ID, as after a restore. To use one, set from to its name")
 	}
-	var seen []string
 	wanted := "" // any
 	for _, b := range own {
-		if b.State != backup.Complete || slices.Contains(seen, b.Name) {
-			continue
-		}
-		seen = append(seen, b.Name)
 		if len(f.backups) > 0 && b.Name != wanted {
 			f.older++
 			continue
 		}
-		opened, err := s.opener.Open(ctx, keysource.Name{Kind: keysource.Backup, Text: b.Name})
+		opened, err := s.opener.OpenBackup(ctx, b.Name)
 		if err != nil {
 			f.unread = cmp.Or(f.unread, err) // a missing key is the same error for each
 			continue
 		}
 		f.backups = append(f.backups, opened)
-		if b.SmallerThan != nil {
-			wanted = b.SmallerThan.Name
+		if larger := opened.Backup.SmallerThan; larger != nil {
+			wanted = larger.Name
+		}
+		if b.ClusterID == id && account.HistoryOf(b) != account.PresentHistory(id) {
+			f.notes = append(f.notes, "backup "+b.Name+" is from before the cluster was started on old or empty data")
 		}
 	}
+}
+
+// addLost offers the end of a recording that the cluster has not continued. It is not part of the cluster's history,
+// but has later values than its backups. lost may be nil.
+func (s *search) addLost(ctx context.Context, f *findings, lost *sources.Source) error {
+	if lost == nil || lost.Kind != sources.Recording {
+		return nil
+	}
+	name := keysource.Name{Kind: keysource.Recorded, Text: keysource.SpellMoment(lost.End.UTC().Format(time.RFC3339Nano))}
+	opened, err := s.opener.Open(ctx, name)
+	if err != nil {
+		f.unread, f.isLostUnread = cmp.Or(f.unread, err), true
+		return nil
+	}
+	l, err := f.findLoss(ctx, opened.Keys(ctx))
+	if l.unexplained > 0 {
+		f.candidates = append(f.candidates, candidate{from: name.String(), text: l.describe(opened.Title), missing: l.unexplained, lost: lost})
+	}
+	return err
 }
 
 // loss is what a state of the keys has that the cluster lacks.
@@ -208,23 +292,24 @@ func (f *findings) addBackup(ctx context.Context, b *keysource.Source) error {
 
 // compareWithoutCandidate makes a comparison that writes nothing, or says why that would not be true.
 func (s *search) compareWithoutCandidate(ctx context.Context, f findings) error {
-	pattern, sources := s.live.Pattern, f.describeSources()
+	pattern, searched := s.live.Pattern, f.describeSources()
 	notes := strings.Join(append([]string{""}, f.listNotes()...), "\nNote: ")
 	switch hasKeys, err := f.hasKeys(ctx); {
 	case err != nil:
 		return err
 	case f.isIncomplete():
-		return fmt.Errorf("no key without a lease was deleted below %s in %s, and a backup could not be read, so it is not known whether keys are missing: %w", pattern, sources, f.unread)
+		return fmt.Errorf("no key without a lease was deleted below %s in %s, and a backup could not be read, so it is not known whether keys are missing: %w", pattern, searched, f.unread)
 	case !hasKeys:
-		return fmt.Errorf("no key matches %s in %s. Check the prefix: %s shows the prefixes that exist%s", pattern, sources, advice.Inline("keys", "top"), notes)
-	case len(f.backups) == 0 && f.past.Oldest > 1:
+		return fmt.Errorf("no key matches %s in %s. Check the prefix: %s shows the prefixes that exist%s", pattern, searched, advice.Inline("keys", "top"), notes)
+	case len(f.backups) == 0 && !f.past.IsComplete():
 		return fmt.Errorf("no key without a lease was deleted below %s in %s, unless it exists again, and there is no backup of this cluster to compare with. "+
-			"Check the prefix, or set from to a snapshot%s", pattern, sources, notes)
+			"Check the prefix, or set from to a snapshot%s", pattern, searched, notes)
 	case s.args.Overwrite:
 		return s.askForOverwrite(f)
 	}
+	f.notes = append(f.notes, f.overwritten.describe(s.args.Prefix)...)
 	onlyLeased := keyset.Deletion{First: f.past.Oldest, Last: f.past.Newest}
-	from := source{Text: sources, Revision: f.past.Newest, Untouched: f.past.Newest, Notes: f.listNotes()}
+	from := source{Text: searched, Revision: f.past.Newest, Untouched: f.past.Newest, Notes: f.listNotes()}
 	return s.compare(ctx, from, f.past.DeletedKeys(ctx, onlyLeased))
 }
 
@@ -258,72 +343,11 @@ func (f findings) describeSources() string {
 func (f findings) listNotes() []string {
 	notes := slices.Clone(f.notes)
 	if f.unread != nil {
-		notes = append(notes, "not read: "+strings.Join(strings.Fields(f.unread.Error()), " "))
+		notes = lists.AppendNew(notes, keysource.NoteUnread(f.unread))
 	}
-	if f.older > 0 && f.past.Oldest > 1 {
+	if f.older > 0 && !f.past.IsComplete() {
 		notes = append(notes, fmt.Sprintf("not read: %s. To see what one of them has that the cluster lacks: %s",
 			prose.Count(f.older, "older backup"), advice.Inline("keys", "diff", f.past.Pattern.String(), "--from", "NAME")))
 	}
 	return notes
-}
-
-// mostCandidates is how many deletions are offered.
-const mostCandidates = 10
-
-// askForSource returns the error that lists the candidates. The deletions with the most missing keys are first.
-func (s *search) askForSource(doubt string, f findings) error {
-	var deletions, others []candidate
-	for _, c := range slices.Backward(f.candidates) {
-		if c.deletion != nil {
-			deletions = append(deletions, c)
-		} else {
-			others = append(others, c)
-		}
-	}
-	slices.SortStableFunc(deletions, func(a, b candidate) int { return b.missing - a.missing })
-	notes := f.listNotes()
-	if len(deletions) > 1 {
-		all := candidate{from: keysource.NameAllDeletions().String()}
-		for _, c := range deletions {
-			all.missing += c.missing
-		}
-		all.text = fmt.Sprintf("all %s that were deleted in %s", prose.Count(all.missing, "missing key"), f.describeHistory())
-		others = append(others, all)
-	}
-	if len(deletions) > mostCandidates {
-		notes = append(notes, fmt.Sprintf("%s lists the other %d deletions", advice.Inline("keys", "deleted", s.args.Prefix), len(deletions)-mostCandidates))
-		deletions = deletions[:mostCandidates]
-	}
-	return s.listChoices(doubt, append(deletions, others...), notes)
-}
-
-// askForOverwrite lists the states that the keys could be set back to.
-func (s *search) askForOverwrite(f findings) error {
-	var all []candidate
-	for i := range slices.Backward(f.deletions) {
-		if len(all) < mostCandidates {
-			all = append(all, describeDeletion(&f.deletions[i]))
-		}
-	}
-	for _, b := range f.backups {
-		all = append(all, candidate{from: b.Name.String(), text: b.Title})
-	}
-	doubt := fmt.Sprintf("no key is missing in %s, so nothing says which values should replace the current ones", f.describeSources())
-	if len(all) == 0 {
-		return errors.New(doubt + ". Set from to a revision or a snapshot")
-	}
-	return s.listChoices(doubt, all, f.listNotes())
-}
-
-func (s *search) listChoices(doubt string, candidates []candidate, notes []string) error {
-	choice := &engine.ChoiceError{Arg: "from", Text: doubt + ". Nothing was written. Choose what to restore:"}
-	for _, c := range candidates {
-		vars := []string{"prefix=" + s.args.Prefix, "from=" + c.from}
-		if s.args.Overwrite {
-			vars = append(vars, "overwrite=true")
-		}
-		choice.Choices = append(choice.Choices, engine.Choice{Value: c.from, Text: c.text, Command: advice.Run("restore-keys", vars...)})
-	}
-	choice.Notes = append(notes, "to see the keys of a choice: "+advice.Inline("keys", "ls", s.args.Prefix, "--from", candidates[0].from))
-	return choice
 }

@@ -166,6 +166,9 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 	case c.wanted == 0:
 		r.Summary = fmt.Sprintf("no key is missing below %s that is in %s", below, r.Source)
 	}
+	if c.Source.Outdated != "" {
+		r.Summary += ". " + c.Source.Outdated
+	}
 	return r
 }
 

@@ -25,6 +25,7 @@ type entry struct {
 	Wanted     bool   // it is to be written
 	Value      []byte // of the source, if it is Wanted
 	Then, Seen int64  // the revision of its last write in the source and in the cluster; zero where it is not
+	Created    int64  // the revision that created it in the source
 }
 
 // compareKeys yields an entry for each key of two sorted sequences. untouched is that of the source.
@@ -48,7 +49,7 @@ func compareKeys(source, cluster iter.Seq2[keyset.Key, error], overwrite bool, u
 
 // compareKey compares a key of the source with that of the cluster, which is zero if it is missing.
 func compareKey(then, now keyset.Key, overwrite bool) entry {
-	e := entry{Name: then.Name, Then: then.Modified, Seen: now.Modified}
+	e := entry{Name: then.Name, Then: then.Modified, Seen: now.Modified, Created: then.Created}
 	switch {
 	case then.Leased:
 		e.State = leased

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,10 @@ func TestFindDoubt(t *testing.T) {
 		return d
 	}
 	deletion, inBackup := []candidate{{deletion: &own}}, []candidate{{}}
-	whole, compacted := &keyset.History{Oldest: 1}, &keyset.History{Oldest: 3}
+	whole, compacted := &keysource.Timeline{History: &keyset.History{Oldest: 1}}, &keysource.Timeline{History: &keyset.History{Oldest: 3}}
+	withGap := func(after int64) *keysource.Timeline {
+		return &keysource.Timeline{History: &keyset.History{Oldest: 1, Gaps: []keyset.Span{{After: after, Last: after + 1}}}}
+	}
 	for name, c := range map[string]struct {
 		findings
 		isMixed bool
@@ -76,12 +80,17 @@ func TestFindDoubt(t *testing.T) {
 		"a series":                         {findings: findings{candidates: deletion}, isMixed: true, want: "one by one"},
 		"an unread backup":                 {findings: findings{candidates: deletion, unread: os.ErrPermission, past: compacted}, want: "could not be read"},
 		"which the whole history includes": {findings: findings{candidates: deletion, unread: os.ErrPermission, past: whole}},
+		"a gap before the deletion":        {findings: findings{candidates: deletion, past: withGap(2)}},
+		"a gap after the deletion":         {findings: findings{candidates: deletion, past: withGap(5)}, want: "gap after"},
+		"keys that vanished in a gap":      {findings: findings{candidates: []candidate{{gap: &keyset.Span{}}}}, want: "in a gap"},
+		"an unread lost history":           {findings: findings{candidates: deletion, isLostUnread: true}, want: "could not be read"},
 		"a restore that was begun":         {findings: findings{candidates: deletion, deletions: []keyset.Deletion{returned(own, 9)}}},
 		"an earlier restore":               {findings: findings{candidates: deletion, deletions: []keyset.Deletion{returned(other, 4)}, returns: []int64{4}}},
 		"a later restore":                  {findings: findings{candidates: deletion, deletions: []keyset.Deletion{returned(other, 9)}}, want: "left out"},
 		"a later restore from the backup":  {findings: findings{candidates: deletion, returns: []int64{9}}, want: "left out"},
 		"the backup after a restore":       {findings: findings{candidates: inBackup, deletions: []keyset.Deletion{returned(other, 9)}}, want: "left out"},
 	} {
+		c.past = cmp.Or(c.past, whole)
 		if got := c.findDoubt(!c.isMixed); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

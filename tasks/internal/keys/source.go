@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
 )
@@ -27,6 +28,7 @@ type source struct {
 	Why      string // it was chosen; "" if the operator has named it
 	Notes    []string
 	Mismatch string // as in keysource.Source
+	Outdated string // the warning that later values are recorded, for the summary
 
 	// Untouched is set if the source has only deleted keys. A key that was created up to that revision, and that the
 	// source lacks, is as it was.
@@ -63,6 +65,7 @@ type search struct {
 	opener *keysource.Opener
 	live   *keysource.Cluster
 	file   string
+	later  laterValues
 }
 
 // compareNamed takes exactly the state that the operator has named.
@@ -85,14 +88,23 @@ func (s *search) compareNamed(ctx context.Context, name keysource.Name) error {
 	return s.compareSource(ctx, from)
 }
 
-func (s *search) compareSource(ctx context.Context, from *keysource.Source) error {
+func (s *search) compareSource(ctx context.Context, from *keysource.Source) (err error) {
 	if err := s.compare(ctx, describeSource(from), from.Keys(ctx)); err != nil {
 		return err
 	}
-	if s.wanted > 0 {
-		s.OtherCluster = describeOtherCluster(from, s.live.Cluster)
+	if s.wanted == 0 {
+		return nil
 	}
-	return nil
+	s.OtherCluster = describeOtherCluster(from, s.live.Cluster)
+	isForeignFile := s.OtherCluster != "" && from.Backup == nil
+	hasLastValues := from.Name.IsInCluster() && s.args.From == ""
+	if isForeignFile || hasLastValues {
+		return nil
+	}
+	s.later, err = s.findLater(ctx, from)
+	s.Source.Outdated = s.later.describe(s.args)
+	s.Source.Notes = lists.AppendNew(s.Source.Notes, s.later.notes...)
+	return err
 }
 
 func (s *search) compare(ctx context.Context, from source, then iter.Seq2[keyset.Key, error]) error {

@@ -17,7 +17,7 @@ import (
 
 // describeOtherCluster returns the warning for a source that another cluster has written; "" for any other.
 func describeOtherCluster(from *keysource.Source, live world.Cluster) string {
-	if from.Name.IsInCluster() {
+	if from.Name.IsInCluster() || from.IsExport { // an export does not name its cluster
 		return ""
 	}
 	if from.Backup != nil && from.Backup.ClusterID != "" {

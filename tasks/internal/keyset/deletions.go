@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
@@ -28,6 +29,8 @@ type Deletion struct {
 
 	// Returned is the last revision that has created a key again with its old value; zero if none has.
 	Returned int64
+	// Recorded is when a recorder got Revision; zero if that is not known.
+	Recorded time.Time
 
 	revisions []int64 // that have removed its keys
 	created   int64   // the revision that created the youngest key
@@ -67,7 +70,7 @@ func describeRemoval(r removal) Deletion {
 	name := r.last.Name
 	d := Deletion{
 		First: r.begun, Last: r.revision, Revision: r.revision, Keys: 1, Bytes: int64(len(name)) + r.last.Size,
-		Prefix: Parent(name), Example: name, Returned: r.returned, created: r.last.Created,
+		Prefix: Parent(name), Example: name, Returned: r.returned, Recorded: r.recorded, created: r.last.Created,
 	}
 	switch r.outcome {
 	case stillMissing:
@@ -82,6 +85,9 @@ func describeRemoval(r removal) Deletion {
 }
 
 func (d *Deletion) add(other Deletion) {
+	if other.Revision < d.Revision {
+		d.Recorded = other.Recorded
+	}
 	d.First, d.Last, d.Revision = min(d.First, other.First), max(d.Last, other.Last), min(d.Revision, other.Revision)
 	d.Keys, d.Bytes = d.Keys+other.Keys, d.Bytes+other.Bytes
 	d.Missing, d.Again = d.Missing+other.Missing, d.Again+other.Again
@@ -223,6 +229,9 @@ func (d Deletion) String() string {
 	text := what + " deleted " + d.When()
 	if len(d.revisions) > 1 && d.Namespace == "" {
 		text = what + " deleted one by one " + d.When()
+	}
+	if !d.Recorded.IsZero() {
+		text += ", recorded " + d.Recorded.Format(time.RFC3339)
 	}
 	if back := d.Keys - d.Missing - d.Again; back > 0 {
 		text += fmt.Sprintf("; %d created again", back)

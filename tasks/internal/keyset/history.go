@@ -30,7 +30,9 @@ type Facts struct {
 	Created  int64 // the revision that created the key; zero in a deletion
 	Version  int64 // how often the key was written since then
 	Size     int64 // of the value
-	At       int64 // the offset of the value
+	At       int64 // the offset of the value; negative if the value was not kept
+	Arrived  int64 // when a recorder got the revision, in Unix nanoseconds; zero if that is not known
+	Late     bool  // the recorder was not watching, so the revision may be much older than Arrived
 	Leased   bool
 	Deleted  bool
 }
@@ -41,6 +43,8 @@ type History struct {
 	Pattern Pattern
 	// Oldest and Newest are the first and the last revision whose state can be read. Rows after Newest are left out.
 	Oldest, Newest int64
+	// Gaps are the revisions between those two whose changes are not known, oldest first.
+	Gaps []Span
 
 	values  io.ReaderAt
 	file    *os.File
@@ -51,8 +55,8 @@ type History struct {
 
 // batchBytes is how much memory the rows take that are sorted together, and rowBytes that of one row without its name.
 const (
-	batchBytes = 16 << 20
-	rowBytes   = 72
+	batchBytes = 4 << 20
+	rowBytes   = 80
 )
 
 // NewHistory returns an empty History, whose rows will have their values in values. The caller must close it.
@@ -108,6 +112,7 @@ func (h *History) writeBatch() error {
 const (
 	leasedFlag = 1 << iota
 	deletedFlag
+	lateFlag
 )
 
 func (r Row) appendTo(b []byte) []byte {
@@ -118,7 +123,10 @@ func (r Row) appendTo(b []byte) []byte {
 	if r.Deleted {
 		flags |= deletedFlag
 	}
-	for _, n := range [...]int64{r.Revision, r.Created, r.Version, r.Size, r.At, flags, int64(len(r.Name))} {
+	if r.Late {
+		flags |= lateFlag
+	}
+	for _, n := range [...]int64{r.Revision, r.Created, r.Version, r.Size, r.At, r.Arrived, flags, int64(len(r.Name))} {
 		b = binary.AppendVarint(b, n)
 	}
 	return append(b, r.Name...)
@@ -135,12 +143,13 @@ type batch struct {
 func (b *batch) advance() (err error) {
 	var r Row
 	var flags, length int64
-	for _, n := range [...]*int64{&r.Revision, &r.Created, &r.Version, &r.Size, &r.At, &flags, &length} {
+	for _, n := range [...]*int64{&r.Revision, &r.Created, &r.Version, &r.Size, &r.At, &r.Arrived, &flags, &length} {
 		if *n, err = binary.ReadVarint(b.Reader); err != nil {
 			return err
 		}
 	}
 	r.Name, r.Leased, r.Deleted = make([]byte, length), flags&leasedFlag != 0, flags&deletedFlag != 0
+	r.Late = flags&lateFlag != 0
 	b.row = r
 	_, err = io.ReadFull(b.Reader, r.Name)
 	return err

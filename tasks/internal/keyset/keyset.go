@@ -30,7 +30,19 @@ type Pair struct{ Left, Right Key }
 
 // Join yields a pair for each name in two sequences that are sorted by name.
 func Join(left, right iter.Seq2[Key, error]) iter.Seq2[Pair, error] {
-	return Stream(func(yield func(Pair) bool) error {
+	byName := func(a, b Key) int { return bytes.Compare(a.Name, b.Name) }
+	return func(yield func(Pair, error) bool) {
+		for pair, err := range joinSorted(left, right, byName) {
+			if !yield(Pair{pair[0], pair[1]}, err) {
+				return
+			}
+		}
+	}
+}
+
+// joinSorted yields the elements of two sorted sequences, and those that are equal together. A side that lacks an element is zero.
+func joinSorted[E any](left, right iter.Seq2[E, error], compare func(a, b E) int) iter.Seq2[[2]E, error] {
+	return Stream(func(yield func([2]E) bool) error {
 		nextRight, stop := iter.Pull2(right)
 		defer stop()
 		r, err, hasRight := nextRight()
@@ -38,17 +50,17 @@ func Join(left, right iter.Seq2[Key, error]) iter.Seq2[Pair, error] {
 			if leftErr != nil {
 				return leftErr
 			}
-			for ; hasRight && err == nil && bytes.Compare(r.Name, l.Name) < 0; r, err, hasRight = nextRight() {
-				if !yield(Pair{Right: r}) {
+			for ; hasRight && err == nil && compare(r, l) < 0; r, err, hasRight = nextRight() {
+				if !yield([2]E{1: r}) {
 					return nil
 				}
 			}
 			if err != nil {
 				return err
 			}
-			pair := Pair{Left: l}
-			if hasRight && bytes.Equal(r.Name, l.Name) {
-				pair.Right = r
+			pair := [2]E{l}
+			if hasRight && compare(r, l) == 0 {
+				pair[1] = r
 				r, err, hasRight = nextRight()
 			}
 			if !yield(pair) {
@@ -56,7 +68,7 @@ func Join(left, right iter.Seq2[Key, error]) iter.Seq2[Pair, error] {
 			}
 		}
 		for ; hasRight && err == nil; r, err, hasRight = nextRight() {
-			if !yield(Pair{Right: r}) {
+			if !yield([2]E{1: r}) {
 				return nil
 			}
 		}

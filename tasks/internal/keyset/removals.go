@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"time"
 )
 
 // removal is the end of one life of a key.
@@ -12,6 +13,7 @@ type removal struct {
 	last     Row   // has the value that the key had when it was deleted
 	begun    int64 // when Kubernetes marked the key as being deleted; for any other key the same as revision
 	revision int64
+	recorded time.Time // zero if it is not known
 	outcome  outcome
 	returned int64 // the revision that created the key again with the same value; zero if none has
 }
@@ -62,7 +64,7 @@ type keyStory struct {
 func (s *keyStory) add(r Row) error {
 	s.name = r.Name
 	if r.Deleted {
-		return s.addDeletion(r.Revision)
+		return s.addDeletion(r)
 	}
 	if len(s.life) == 0 && len(s.removals) > 0 {
 		if err := s.noteReturn(&s.removals[len(s.removals)-1], r); err != nil {
@@ -78,13 +80,13 @@ func (s *keyStory) add(r Row) error {
 
 // addDeletion passes over the last values of a Kubernetes object that say that it is being deleted. With such a
 // value, Kubernetes would delete the object again.
-func (s *keyStory) addDeletion(revision int64) error {
-	life := s.life
+func (s *keyStory) addDeletion(deletion Row) error {
+	life, revision := s.life, deletion.Revision
 	s.life = s.life[:0]
 	if len(life) == 0 || revision <= s.history.Oldest { // a compaction is about to remove both rows
 		return nil
 	}
-	found := removal{begun: revision, revision: revision}
+	found := removal{begun: revision, revision: revision, recorded: deletion.Time()}
 	for _, r := range slices.Backward(life) {
 		found.last = r
 		k, err := s.history.ReadKey(r)
@@ -128,5 +130,6 @@ func (s *keyStory) finish() []removal {
 		}
 	}
 	s.life, s.removals = s.life[:0], nil
-	return found
+	// Neither the revision nor the last value is known of a key that has vanished in a gap.
+	return slices.DeleteFunc(found, func(r removal) bool { return !s.history.Knows(r.revision) })
 }

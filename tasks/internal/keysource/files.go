@@ -159,6 +159,9 @@ func (s *Source) unpackAndRead(ctx context.Context, f *os.File, name string, isS
 			return err
 		}
 	}
+	if isExport(f) {
+		return s.readExport(ctx, f, name)
+	}
 	title := "data directory " + name
 	if isSnapshot {
 		title = "snapshot " + name

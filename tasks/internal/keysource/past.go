@@ -33,8 +33,8 @@ const (
 	snapshotPatience = time.Minute
 )
 
-// ReadPast returns the history of the live cluster, as it was at the first call. notes say what it lacks.
-func (o *Opener) ReadPast(ctx context.Context) (h *keyset.History, notes []string, err error) {
+// readLiveHistory returns the history of the live cluster, as it was at the first call. notes say what it lacks.
+func (o *Opener) readLiveHistory(ctx context.Context) (h *keyset.History, notes []string, err error) {
 	if o.past != nil {
 		return o.past, o.pastNotes, nil
 	}
@@ -122,24 +122,13 @@ func (o *Opener) readPastFromWatch(ctx context.Context, live *Cluster) (h *keyse
 		notes = append(notes, fmt.Sprintf("revisions %d to %d were not searched: without the role root, the history is read by a watch, "+
 			"which would stall writes if it began earlier. You can still name one of those revisions as the source", oldest, since))
 	}
-	values, err := keyset.CreateScratch()
+	d, err := o.beginDraft()
 	if err != nil {
 		return nil, nil, err
 	}
-	o.keep(values)
-	if h, err = o.beginHistory(values); err != nil {
-		return nil, nil, err
-	}
-	var size int64
-	add := func(k keyset.Key, isDeleted bool) error {
-		facts := keyset.Facts{Revision: k.Modified, Created: k.Created, Version: k.Version, Size: int64(len(k.Value)), At: size, Leased: k.Leased, Deleted: isDeleted}
-		size += facts.Size
-		_, err := values.Write(k.Value)
-		return errors.Join(err, h.Add(keyset.Row{Name: k.Name, Facts: facts}))
-	}
 	for k, err := range live.ReadKeys(ctx, since) {
 		if err == nil {
-			err = add(k, false)
+			err = d.addKey(k, false)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -150,15 +139,15 @@ func (o *Opener) readPastFromWatch(ctx context.Context, live *Cluster) (h *keyse
 	err = live.Send(ctx, watchTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
 		return live.replayEvents(ctx, cc, seen, newest, func(e *mvccpb.Event) {
 			seen = e.Kv.ModRevision
-			if unwritten == nil && o.Pattern.Matches(e.Kv.Key) {
-				unwritten = add(convertKey(e.Kv), e.Type == mvccpb.Event_DELETE)
+			if unwritten == nil {
+				unwritten = d.addKey(convertKey(e.Kv), e.Type == mvccpb.Event_DELETE)
 			}
 		})
 	})
 	if errors.Is(err, rpctypes.ErrCompacted) {
 		return nil, nil, ErrNotInHistory
 	}
-	return h, notes, errors.Join(err, unwritten, h.Finish(since, newest))
+	return d.history, notes, errors.Join(err, unwritten, d.finish(keyset.Span{After: since, Last: newest}))
 }
 
 func (o *Opener) beginHistory(values io.ReaderAt) (*keyset.History, error) {

@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
-// historyTitle is the title of the revisions that the live cluster has not compacted yet.
+// historyTitle is the title of the revisions that the live cluster has not compacted yet, or that are recorded.
 const historyTitle = "the cluster's history"
 
 // Opener opens sources for the keys that a pattern selects. It is for one goroutine, and must be closed.
@@ -28,6 +28,9 @@ type Opener struct {
 	live      *Cluster
 	past      *keyset.History // of live
 	pastNotes []string
+	timeline  *Timeline          // of live
+	backups   map[string]*Source // by their names
+	account   *Account
 	closers   []func()
 }
 
@@ -42,6 +45,8 @@ type Source struct {
 	Backup  *backup.Backup // for a moment, the one that it was built from; nil for another Kind
 	Members []Member       // of the cluster that has written a file
 	Sum     string         // the checksum at the end of a snapshot, hex; "" for the database of a data directory
+
+	IsExport bool // the file is the output of keys ls, and Sum is that of its text
 
 	opener    *Opener
 	history   *keyset.History // nil if the keys are read from the live cluster
@@ -90,6 +95,22 @@ func (o *Opener) Open(ctx context.Context, n Name) (s *Source, err error) {
 	return s, err
 }
 
+// OpenBackup opens the backup with this name, and fetches it only once.
+func (o *Opener) OpenBackup(ctx context.Context, name string) (*Source, error) {
+	if s := o.backups[name]; s != nil {
+		return s, nil
+	}
+	s, err := o.Open(ctx, Name{Kind: Backup, Text: name})
+	if err != nil {
+		return nil, err
+	}
+	if o.backups == nil {
+		o.backups = map[string]*Source{}
+	}
+	o.backups[name] = s
+	return s, nil
+}
+
 func (s *Source) openLive(ctx context.Context) error {
 	live, err := s.opener.Cluster(ctx)
 	if err != nil {
@@ -103,17 +124,19 @@ func (s *Source) openLive(ctx context.Context) error {
 	s.Revision, s.Title = s.Name.Revision, fmt.Sprintf("revision %d of %s", s.Name.Revision, historyTitle)
 	oldest, newest, err := live.FindRevisions(ctx)
 	if err == nil && (s.Revision < oldest || s.Revision > newest) {
-		err = fmt.Errorf("%s has revisions %d to %d, but not %d. For a compacted revision, use a backup; %s lists them",
-			historyTitle, oldest, newest, s.Revision, advice.Inline("backups"))
+		err = fmt.Errorf("%s has revisions %d to %d, but not %d. For a compacted revision, use a backup; %s lists them. With a continuous backup, use %s",
+			historyTitle, oldest, newest, s.Revision, advice.Inline("backups"), SpellMoment(fmt.Sprint(s.Revision)))
 		return engine.Tag(err, ErrNotInHistory)
 	}
 	return err
 }
 
-func (s *Source) openDeletions(ctx context.Context) (err error) {
-	if s.history, s.Notes, err = s.opener.ReadPast(ctx); err != nil {
+func (s *Source) openDeletions(ctx context.Context) error {
+	past, err := s.opener.ReadPast(ctx)
+	if err != nil {
 		return err
 	}
+	s.history, s.Notes = past.History, past.ListNotes()
 	if s.deletions, err = s.history.ListDeletions(ctx); err != nil {
 		return err
 	}
@@ -125,6 +148,9 @@ func (s *Source) openDeletions(ctx context.Context) (err error) {
 	if len(s.deletions) == 0 {
 		err := fmt.Errorf("%s has revisions %d to %d, and %s below %s. %s lists the deletions. After a compaction, use a backup",
 			historyTitle, s.history.Oldest, s.history.Newest, wanted, s.opener.Pattern, advice.Inline("keys", "deleted", s.opener.Pattern.String()))
+		for _, note := range s.Notes {
+			err = fmt.Errorf("%w\nNote: %s", err, note)
+		}
 		return engine.Tag(err, ErrNotInHistory)
 	}
 	span := s.deletions[0]
@@ -149,12 +175,12 @@ func (s *Source) Keys(ctx context.Context) iter.Seq2[keyset.Key, error] {
 // History returns all revisions that the source has, up to its own. notes say what it lacks.
 func (s *Source) History(ctx context.Context) (h *keyset.History, notes []string, err error) {
 	switch {
-	case s.deletions != nil:
-		return nil, nil, fmt.Errorf("%s has only keys, and no history. Use a revision, a backup or a file", s.Name)
+	case s.deletions != nil, s.IsExport:
+		return nil, nil, fmt.Errorf("%s has only keys, and no history. Use a revision, a backup or a snapshot", s.Name)
 	case s.history != nil:
 		return s.history, nil, nil
 	}
-	if h, notes, err = s.opener.ReadPast(ctx); err != nil || s.Name.Revision == 0 {
+	if h, notes, err = s.opener.readLiveHistory(ctx); err != nil || s.Name.Revision == 0 {
 		return h, notes, err
 	}
 	if s.Revision < h.Oldest {

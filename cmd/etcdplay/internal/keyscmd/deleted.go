@@ -20,10 +20,10 @@ func (c *command) deletedCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "deleted [PATTERN]",
 		Short: "list the deletions in the history",
-		Long: `Lists the deletions that have not been compacted yet, oldest first, with the
-commands that show and restore their keys. Single keys of one prefix that were
-deleted shortly after each other count as one deletion. Keys with a lease are
-left out, because they expire all the time.
+		Long: `Lists the deletions in the cluster's history and its continuous backup, oldest
+first, with the commands that show and restore their keys. Single keys of one
+prefix that were deleted shortly after each other count as one deletion. Keys
+with a lease are left out, because they expire all the time.
 
 ` + patternHelp + "\n\n" + sourcesHelp,
 		Example: `  etcdplay keys deleted /service/
@@ -35,15 +35,16 @@ left out, because they expire all the time.
 			}))
 		},
 	}
-	addLimitFlag(cmd, &limit, "deletions, those with the most keys")
+	addLimitFlag(cmd, &limit, 10, "deletions, those with the most keys")
 	return cmd
 }
 
 func (c *command) printDeletions(ctx context.Context, s *keyspace.State, pattern string, limit int) error {
-	h, err := c.readHistory(ctx, s)
+	h, err := s.ReadRecordedHistory(ctx)
 	if err != nil {
 		return err
 	}
+	c.announceHistory(s, h.Oldest, h.Newest, h.Notes)
 	all, err := h.ListDeletions(ctx)
 	if err != nil {
 		return err
@@ -97,6 +98,9 @@ func (c *command) printDeletion(d keyspace.Deletion) error {
 		"first_revision": d.First, "last_revision": d.Last, "keys": d.Keys, "missing": d.Missing, "size": d.Size,
 		"pattern": d.Pattern, "source": source, "look": look, "restore": restore,
 	}
+	if !d.Time.IsZero() {
+		data["time"] = d.Time
+	}
 	data.setBytes("prefix", d.Prefix)
 	data.setBytes("example", d.Example)
 	return c.out.printRecord(render.Record{Type: "deletion", Message: d.Text, Data: data})
@@ -107,10 +111,13 @@ func explainNoDeletion(h *keyspace.History, s *keyspace.State, pattern string) s
 	if pattern != "" {
 		keys = fmt.Sprintf("key that matches %s and has no lease", pattern)
 	}
-	if h.Oldest <= 1 {
+	if h.Oldest <= 1 && !h.HasGaps {
 		return fmt.Sprintf("No %s was deleted.", keys)
 	}
 	text := fmt.Sprintf("No %s was deleted after revision %d.", keys, h.Oldest)
+	if h.HasGaps {
+		text = fmt.Sprintf("No %s was deleted in the revisions that are known.", keys)
+	}
 	if s.Source.NeedsCluster() {
 		text += " To find an earlier deletion, compare with a backup: " + advice.Inline("keys", "diff", cmp.Or(pattern, "*"), "--from", "latest")
 	}

@@ -33,7 +33,8 @@ func Keys(ui *console.Console) *cobra.Command {
   etcdplay keys diff /service/ --from latest
   etcdplay keys diff /service/ --at 2026-12-24T14:05:00Z
   etcdplay keys top
-  etcdplay keys deleted /service/`,
+  etcdplay keys deleted /service/
+  etcdplay keys log /service/ --since 2h`,
 		Args: cobra.ArbitraryArgs,
 		RunE: console.RefuseWithoutCommand,
 	}
@@ -42,7 +43,7 @@ func Keys(ui *console.Console) *cobra.Command {
 	flags.StringVar(&c.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.StringVar(&c.from, "from", "", "the `SOURCE` to read (default: live)")
 	flags.StringVar(&c.at, "at", "", "read the continuous backup at `MOMENT`: latest, a revision or a time; short for --from at:MOMENT")
-	cmd.AddCommand(c.listCommand(), c.getCommand(), c.diffCommand(), c.topCommand(), c.deletedCommand())
+	cmd.AddCommand(c.listCommand(), c.getCommand(), c.diffCommand(), c.topCommand(), c.deletedCommand(), c.logCommand())
 	return cmd
 }
 
@@ -53,7 +54,7 @@ const sourcesHelp = `A SOURCE is one of:
   deletion@4711  the keys that were deleted at that revision
   latest         the newest verified backup; also a backup's name, or a time
   at:MOMENT      the continuous backup at a time or a revision, or at:latest
-  PATH           a snapshot or a data directory; it needs no inventory
+  PATH           a snapshot, a data directory or an export; it needs no inventory
   HOST:/PATH     the same on a host of the inventory
 
 Add @REVISION to a backup or a path for an earlier state in it.`
@@ -156,18 +157,13 @@ func (c *command) announce(lead string, s *keyspace.State) {
 	c.warn(s.Notes)
 }
 
-// readHistory is announce for a subcommand that reads all revisions.
-func (c *command) readHistory(ctx context.Context, s *keyspace.State) (*keyspace.History, error) {
-	h, err := s.ReadHistory(ctx)
-	if err != nil {
-		return nil, err
-	}
-	text := fmt.Sprintf("Reading %s. Its history has revisions %d to %d.", s.Title, h.Oldest, h.Newest)
-	data := map[string]any{"source": s.Source.String(), "revision": h.Newest, "oldest_revision": h.Oldest}
+// announceHistory is announce for a subcommand that reads all revisions.
+func (c *command) announceHistory(s *keyspace.State, oldest, newest int64, notes []string) {
+	text := fmt.Sprintf("Reading %s. Its history has revisions %d to %d.", s.Title, oldest, newest)
+	data := map[string]any{"source": s.Source.String(), "revision": newest, "oldest_revision": oldest}
 	c.out.remark(render.Record{Type: "source", Message: text, Data: data})
 	c.warn(s.Notes)
-	c.warn(h.Notes)
-	return h, nil
+	c.warn(notes)
 }
 
 func (c *command) warn(notes []string) {
@@ -185,8 +181,8 @@ func describeNoMatch(pattern string) string {
 }
 
 // addLimitFlag adds the flag that limits a list, and refuses a negative number.
-func addLimitFlag(cmd *cobra.Command, limit *int, what string) {
-	cmd.Flags().IntVar(limit, "limit", 10, "show at most `N` "+what+"; 0 shows all")
+func addLimitFlag(cmd *cobra.Command, limit *int, usual int, what string) {
+	cmd.Flags().IntVar(limit, "limit", usual, "show at most `N` "+what+"; 0 shows all")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if *limit < 0 {
 			return exit.Usagef("", "--limit is %d. Pass a positive number, or 0 to show all.", *limit)

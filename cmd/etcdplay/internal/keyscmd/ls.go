@@ -18,7 +18,8 @@ func (c *command) listCommand() *cobra.Command {
 		Use:   "ls [PATTERN]",
 		Short: "list keys",
 		Long: `Lists the names of keys in sorted order, one on each line. With --values, each
-name is followed by its value.
+name is followed by its value. The output of --values --json is an export, which
+restore-keys and --from take as a source.
 
 ` + patternHelp + "\n\n" + sourcesHelp,
 		Example: `  etcdplay keys ls /service/

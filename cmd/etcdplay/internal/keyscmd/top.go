@@ -38,7 +38,7 @@ the key was created.
 			}))
 		},
 	}
-	addLimitFlag(cmd, &limit, "lines in each table")
+	addLimitFlag(cmd, &limit, 10, "lines in each table")
 	return cmd
 }
 
@@ -50,10 +50,11 @@ type usageTable struct {
 }
 
 func (c *command) printTop(ctx context.Context, s *keyspace.State, pattern string, limit int) error {
-	h, err := c.readHistory(ctx, s)
+	h, err := s.ReadHistory(ctx)
 	if err != nil {
 		return err
 	}
+	c.announceHistory(s, h.Oldest, h.Newest, h.Notes)
 	top, err := h.Measure(ctx, limit)
 	if err != nil {
 		return err
