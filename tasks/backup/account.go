@@ -79,7 +79,7 @@ func (a *Account) addBackups(backups []Backup, now time.Time) {
 			Kind: sources.Backup, Name: b.Name, Title: "the backup of " + b.Taken.UTC().Format(time.DateTime),
 			ClusterID: b.ClusterID, MemberID: b.MemberID, Begin: b.Taken, End: b.Taken, Revision: b.Revision,
 			Playbook: restorePlaybook, Vars: []string{"snapshot=" + b.Name},
-			Version: b.Version, HasAlarm: b.HasAlarm, LacksV2Keys: b.V2Keys,
+			Version: b.Version, HasAlarm: b.HasAlarm, LacksV2Keys: b.V2Keys, LacksRevisions: b.MissingRevisions > 0,
 		}
 		if !hasNewer[b.ClusterID] {
 			s.Latest = "snapshot=" + latest

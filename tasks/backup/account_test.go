@@ -123,3 +123,15 @@ func TestWaitingSegmentsAreASource(t *testing.T) {
 		t.Errorf("the destination seems to have revision %d, want 6", got)
 	}
 }
+
+func TestBackupThatLacksRevisions(t *testing.T) {
+	p := new(past).backUp("a", 200, 90).backUp("a", 10, 50)
+	p.Backups[0].MissingRevisions = 40
+	if expired := listExpired(p.Backups, p.Backups[0], engine.BackupKeep{Hourly: 1}); len(expired) > 0 {
+		t.Errorf("it pushes out %+v", expired)
+	}
+	c, err := choose(p.Backups, latest, wanted{now: minute(1000)})
+	if err != nil || c.copies[0].Name != "b10" || len(c.doubts) == 0 || p.list().Choose("a").Name != "b10" {
+		t.Errorf("got %+v, %v, want the good backup, with a warning", c, err)
+	}
+}

@@ -166,7 +166,7 @@ func listBackups(all []Backup) string {
 // withOlder adds to the error of a damaged backup which older one to use instead.
 func withOlder(err error, all []Backup, bad Backup) error {
 	for _, b := range all {
-		isGood := b.State == Complete && b.Trial != nil && b.SmallerThan == nil
+		isGood := b.State == Complete && b.Trial != nil && !b.mayLackKeys()
 		isPredecessor := b.Name != bad.Name && b.ClusterID == bad.ClusterID && b.Taken.Before(bad.Taken)
 		if isGood && isPredecessor {
 			return fmt.Errorf("%w. The next older backup is %s", err, b.describe())

@@ -41,9 +41,9 @@ func (w wanted) objection(b Backup) string {
 func (w wanted) pick(tried []Backup) int {
 	for _, fits := range []func(Backup) bool{
 		func(b Backup) bool { return w.objection(b) == "" },
-		func(b Backup) bool { return !w.isTooNew(b) && w.isOwn(b) && b.SmallerThan == nil },
+		func(b Backup) bool { return !w.isTooNew(b) && w.isOwn(b) && !b.mayLackKeys() },
 		func(b Backup) bool { return !w.isTooNew(b) && w.isOwn(b) },
-		func(b Backup) bool { return !w.isTooNew(b) && b.SmallerThan == nil && b.Taken.Sub(w.now) < maxAhead },
+		func(b Backup) bool { return !w.isTooNew(b) && !b.mayLackKeys() && b.Taken.Sub(w.now) < maxAhead },
 		func(b Backup) bool { return !w.isTooNew(b) },
 	} {
 		if i := slices.IndexFunc(tried, fits); i >= 0 {

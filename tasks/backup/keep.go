@@ -21,8 +21,8 @@ import (
 //     change may be the last one with the old data.
 //   - The counts are applied to the tried ones alone, and then to all. So a backup that was not tried
 //     never takes the place of a tried one.
-//   - The same holds for those that are empty or much smaller: see markSmall. The last good one before
-//     these, and the first of them, stay until the cluster loses most of its keys again.
+//   - The same holds for those that lack revisions, or are empty or much smaller: see markSmall. The last good one before
+//     the small ones, and the first of them, stay until the cluster loses most of its keys again.
 //   - Those from before a loss of writes stay until the operator has accepted that loss.
 //   - Those of the last hour that were stored after the snapshot of stored was taken stay: their runs
 //     may not have ended.
@@ -48,7 +48,7 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 		kept[name] = true
 	}
 	tried := slices.DeleteFunc(slices.Clone(counted), func(b Backup) bool { return b.Trial == nil })
-	good := slices.DeleteFunc(slices.Clone(tried), func(b Backup) bool { return b.SmallerThan != nil })
+	good := slices.DeleteFunc(slices.Clone(tried), Backup.mayLackKeys)
 	for _, some := range [][]Backup{good, tried} {
 		if len(some) > 0 {
 			kept[some[0].Name] = true

@@ -33,6 +33,8 @@ type Record struct {
 	HasAlarm bool `json:"has_alarm,omitempty"`
 	// V2Keys is how many keys of the v2 API the cluster had, which no snapshot contains. The first releases did not record it.
 	V2Keys int `json:"v2_keys,omitempty"`
+	// MissingRevisions is how many revisions above the compaction the snapshot lacks, because its member has lost pages.
+	MissingRevisions int64 `json:"missing_revisions,omitempty"`
 	// Breaks says where the cluster has lost writes under this ID. Each record repeats them, so retention cannot hide a loss.
 	Breaks []sources.Break `json:"breaks,omitempty"`
 

@@ -130,7 +130,7 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeSt
 
 func (a removeArgs) appliesKeep() bool { return len(a.Names)+len(a.Earlier) == 0 }
 
-func isGood(b Backup) bool { return b.Trial != nil && b.SmallerThan == nil }
+func isGood(b Backup) bool { return b.Trial != nil && !b.mayLackKeys() }
 
 // findNewestOf returns the newest good backup with a cluster ID; nil if there is none.
 func findNewestOf(all []Backup, id string, now time.Time) *Backup {

@@ -47,7 +47,7 @@ func markSmall(all []Backup) {
 		all[i].SmallerThan = nil
 		if isMuchSmaller(b.TotalKeys, h.good.TotalKeys) && (b.TotalKeys == 0 || b.Taken.Sub(h.since) < smallFor) {
 			all[i].SmallerThan = &h.good
-		} else {
+		} else if b.MissingRevisions == 0 {
 			h = history{good: Larger{b.Name, b.TotalKeys}}
 		}
 		clusters[cluster] = h
@@ -66,8 +66,15 @@ func lastLoss(all []Backup) []string {
 	return names
 }
 
-// SizeWarning says by how much the backup is smaller than the good one before it; "" if it is not small.
+// mayLackKeys reports whether the backup must not take the place of another one.
+func (b Backup) mayLackKeys() bool { return b.SmallerThan != nil || b.MissingRevisions > 0 }
+
+// SizeWarning says by how much the backup is smaller than the good one before it, or that it lacks revisions; else "".
 func (b Backup) SizeWarning() string {
+	if b.MissingRevisions > 0 {
+		return fmt.Sprintf("backup %s lacks %s that no compaction has removed, so the member's database is damaged and has probably lost keys",
+			b.Name, prose.Count(int(b.MissingRevisions), "revision"))
+	}
 	if b.SmallerThan == nil {
 		return ""
 	}

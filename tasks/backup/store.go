@@ -57,7 +57,7 @@ type storeResults struct {
 	Size    int64  `play:"size" doc:"The size of the backup as it is stored, in bytes."`
 	SHA256  string `play:"sha256" doc:"The SHA-256 of the backup as it is stored."`
 	Tried   bool   `play:"tried" doc:"Whether the snapshot was verified by a test restore."`
-	Warning string `play:"warning" doc:"By how much the backup is smaller than the good one before it, if it is empty or has less than half of the keys; else empty."`
+	Warning string `play:"warning" doc:"By how much the backup is smaller than the good one before it, if it is empty or has less than half of the keys, or that it lacks revisions; else empty."`
 
 	HasFiles     bool   `play:"has_files" doc:"Whether the backup has the Kubernetes files of at least one host. See kubernetes_files of the backup block."`
 	FilesProblem string `play:"files_problem" doc:"The hosts whose Kubernetes files are missing although the destination asks for them, and why; empty if none are missing."`

@@ -86,7 +86,8 @@ func makeRecord(l engine.Look, s storeState, p packed) Record {
 		Format: Format, Etcdplay: l.Version, Name: l.RunID, Cluster: l.Cluster.Name,
 		ClusterID: s.Record.ClusterID, MemberID: s.Record.MemberID, Taken: s.Record.TakenAt.UTC(), Revision: s.Record.Revision,
 		TotalKeys: s.Record.TotalKeys, Version: s.Record.Version, Server: s.Record.Server, Kubernetes: s.Record.Kubernetes, HasAlarm: len(s.Record.Alarms) > 0,
-		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files, V2Keys: s.Record.V2Keys,
+		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files,
+		V2Keys: s.Record.V2Keys, MissingRevisions: s.Record.MissingRevisions,
 	}
 	if len(p.Recipients) > 0 {
 		r.File += ".age"

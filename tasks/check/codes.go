@@ -27,8 +27,9 @@ var codes = []Code{
 	{"no-leader", "Enough voters run, but they have no leader, or are too slow to answer. The cluster accepts no writes.", "etcdNoLeader"},
 	{"data-went-back", "The cluster serves, but has lost writes that a backup, the continuous backup or the database of a stopped member still has. " +
 		"Its members were started with old data, or without data. The finding stays until you restore the data, or accept the loss.", ""},
+	{"database-damaged", "The leader serves a database that lacks revisions above its compaction, or whose pages do not fit together. It has probably lost keys.", ""},
 	{"data-differs", "Members have different data, so clients read different answers.", ""},
-	{"log-incomplete", "The leader was started with a WAL that had lost entries. Its database is intact, but a new member would receive only part of the data.", ""},
+	{"log-incomplete", "The leader was started with a WAL that had lost entries. Its database is intact, but it may drop new writes, and a new member would receive only part of the data.", ""},
 	{"alarm-corrupt", "etcd has found members with different data. The cluster refuses writes until the alarm is disarmed.", ""},
 	{"alarm-nospace", "A database has reached its quota. The cluster refuses writes until space is free and the alarm is disarmed.", "etcdDatabaseQuotaLowSpace"},
 	{"alarm-unknown", "A member has raised an alarm of a kind that this version of etcdplay does not know.", ""},

@@ -28,7 +28,8 @@ type Examination struct {
 	SimpleTokens bool // see HasSimpleTokens
 	LoginUnused  bool // the inventory has a user, and etcd has said that authentication is off
 
-	History compaction.History `json:",omitzero"` // its old revisions, and who compacts them
+	History  compaction.History `json:",omitzero"` // its old revisions, and who compacts them
+	Database DatabaseFacts      `json:",omitzero"` // of the leader
 }
 
 // MemberFacts is what a member says of itself, beside its state in the survey. A value
@@ -115,6 +116,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	} else {
 		all.Go(func() { e.Data = compareLittleData(ctx, a, e.Cluster) })
 	}
+	all.Go(func() { e.Database = examineDatabase(ctx, a, e.Cluster, compare) })
 	e.Members = lists.MapParallel(e.Cluster.Members, func(m world.Member) MemberFacts { return examineMember(ctx, a, m) })
 	e.History = examineHistory(ctx, a, e.Members)
 	all.Wait()

@@ -34,7 +34,8 @@ type BackupRecord struct {
 	Archived  bool         `json:"archived"`
 	Server    string       `json:"server,omitempty"` // the version of the member's etcd, if the record has it
 
-	KubernetesFiles bool `json:"kubernetes_files,omitempty"` // it has what a rebuild of a control plane needs
+	KubernetesFiles  bool  `json:"kubernetes_files,omitempty"`  // it has what a rebuild of a control plane needs
+	MissingRevisions int64 `json:"missing_revisions,omitempty"` // above its compaction
 }
 
 // BackupRecords returns a record for each backup.
@@ -45,9 +46,9 @@ func BackupRecords(all []backup.Backup) []Record {
 			Name: b.Name, Cluster: b.Cluster, Place: b.Place, State: b.State, Problem: b.Problem, Taken: b.Taken.UTC(), Revision: b.Revision,
 			Size: b.Object.Size, Snapshot: b.Snapshot.Size, SHA256: b.Snapshot.SHA256, Tried: b.Trial != nil, Encrypted: len(b.Recipients) > 0, Seconds: b.Seconds,
 			ClusterID: b.ClusterID, TotalKeys: b.TotalKeys, Version: b.Version, Small: b.SmallerThan != nil, Archived: b.Archived, Server: b.Server,
-			KubernetesFiles: b.HasFiles(),
+			KubernetesFiles: b.HasFiles(), MissingRevisions: b.MissingRevisions,
 		}}
-		if b.State == backup.Damaged || b.SmallerThan != nil {
+		if b.State == backup.Damaged || b.SizeWarning() != "" {
 			r.Level = "warn"
 		}
 		records = append(records, r)
@@ -92,6 +93,9 @@ func backupState(b backup.Backup) string {
 	state := "verified"
 	if b.Trial == nil {
 		state = "not verified"
+	}
+	if b.MissingRevisions > 0 {
+		state = "lacks revisions"
 	}
 	if b.SmallerThan != nil {
 		state += ", small"

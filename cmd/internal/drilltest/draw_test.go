@@ -106,6 +106,9 @@ func (d draw) candidates(i int, catalogue []kind) []hit {
 	var all []hit
 	for _, k := range kinds {
 		for _, hosts := range sets {
+			if k.Kind == "database-keys-stale" && 2*len(hosts) >= d.members { // the operator of a drill cannot stop a cluster on advice
+				continue
+			}
 			if !k.Lost || wanted.hosts != nil || hosts[0] <= d.members { // the spare may be the last machine
 				all = append(all, hit{k.Kind, hosts})
 			}

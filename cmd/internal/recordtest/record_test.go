@@ -41,6 +41,7 @@ func TestRecording(t *testing.T) {
 		{"large-revisions", sandbox.Options{Members: 1}, deleteManyKeys},
 		{"corrupt-member", sandbox.Options{}, corruptMember},
 		{"emptied", sandbox.Options{}, emptyDisks},
+		{"sound-data", sandbox.Options{Spares: 1}, keepDataSound},
 		{"secured", sandbox.Options{TLS: true, Auth: true}, changeCredentials},
 	} {
 		t.Run(scenario.name, func(t *testing.T) {

@@ -49,6 +49,8 @@ var effects = map[string]effect{
 	"database-empty":        ofStopped(hasFiles("snap/db", "^0 bytes$")),
 	"database-missing":      ofStopped(hasFiles("snap/db", "^$")),
 	"database-old":          is(answers(1, "^21 keys", keys)), // etcd repeats its log
+	"database-root-stale":   is(fails(`panic|fatal`)...),
+	"database-keys-stale":   is(answers(1, `^\d\d? keys`, keys)),
 	"writes-lost":           is(answers(2, "^21 keys", keys), answers(1, "^1 keys", keys)),
 	"value-changed":         is(differ(value)),
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,8 @@ const (
 type Report struct {
 	Revisions
 	Members []Member
+	Missing Missing
+	Applied uint64 // the consistent index: that of the last raft entry which the database includes
 	// Warnings are signs of damage that do not prevent a restore. They name neither the file nor any key.
 	Warnings []string
 }
@@ -49,6 +52,7 @@ type check struct {
 	visit  func(Row) error
 	report Report
 
+	reached  int64 // the revision of the last row, or of the compaction
 	oddRows  int
 	firstOdd Row
 }
@@ -58,6 +62,8 @@ func (c *check) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	revisions, unread := ReadRevisions(c.tree) // the pass over all pages explains an error better
+	c.report.Revisions, c.reached = revisions, max(revisions.Compacted, 1)
 	for _, bucket := range buckets {
 		if err := c.readBucket(ctx, bucket); err != nil {
 			return err
@@ -68,9 +74,8 @@ func (c *check) run(ctx context.Context) error {
 			return refuse(Foreign, c.name, "it has no bucket %q", needed)
 		}
 	}
-	c.report.Revisions, err = ReadRevisions(c.tree)
 	c.report.Warnings = c.listWarnings()
-	return err
+	return unread
 }
 
 func (c *check) readBucket(ctx context.Context, bucket string) error {
@@ -85,6 +90,8 @@ func (c *check) readBucket(ctx context.Context, bucket string) error {
 			stopped = refuse(Corrupt, c.name, "the entries of its bucket %.40q are out of order", bucket)
 		case bucket == keyBucket:
 			stopped = c.readRow(name, entry, at)
+		case bucket == metaBucket && string(name) == "consistent_index" && len(entry) == 8:
+			c.report.Applied = binary.BigEndian.Uint64(entry)
 		case bucket == memberBucket:
 			c.report.Members = append(c.report.Members, parseMember(name, entry))
 		}
@@ -105,10 +112,16 @@ func (c *check) readRow(name, entry []byte, at int64) error {
 		}
 		c.oddRows++
 	}
+	c.report.Missing.addStep(c.reached, r)
+	c.reached = max(c.reached, r.Revision)
 	return c.visit(r)
 }
 
 func (c *check) listWarnings() (warnings []string) {
+	if missing := c.report.Missing; missing.Count > 0 {
+		warnings = append(warnings, fmt.Sprintf("the database lacks %s, which no compaction has removed, so it has probably lost keys. "+
+			"Prefer another snapshot or backup, or salvage the member's data directory", missing))
+	}
 	if c.oddRows > 0 {
 		count := "an inconsistent row"
 		if c.oddRows > 1 {

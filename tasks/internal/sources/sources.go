@@ -19,6 +19,7 @@ const (
 	Backup    Kind = "backup"
 	Recording Kind = "recording" // the end of a range of a continuous backup
 	File      Kind = "file"
+	Salvage   Kind = "salvage" // what the damaged data of a member still has, if that is complete
 )
 
 // Source is one state of a cluster's data, from which a new cluster can be made.
@@ -37,9 +38,10 @@ type Source struct {
 	Vars     []string // that choose exactly this source, each NAME=VALUE
 	Latest   string   // a simpler variable, such as at=latest, for a cluster ID without breaks; "" if there is none
 
-	Version     string // of etcd's storage; "" before 3.6
-	HasAlarm    bool
-	LacksV2Keys int // that the cluster had then; also zero if they were not counted
+	Version        string // of etcd's storage; "" before 3.6
+	HasAlarm       bool
+	LacksV2Keys    int  // that the cluster had then; also zero if they were not counted
+	LacksRevisions bool // a damaged database has lost them, and probably older keys too
 }
 
 // MayBeOf reports whether nothing shows that the source is of another cluster than the one with this ID, which may be "".
@@ -94,10 +96,14 @@ func (l List) Choose(id string) *Source {
 }
 
 // FindEnd returns the newest backup, or the source that continues it furthest; nil if there is none. It does not simply
-// take the highest revision, because backups of earlier releases do not show where a history has ended.
+// take the highest revision, because backups of earlier releases do not show where a history has ended. At equal
+// reach it prefers the backup, and then the order of the list. A source that lacks revisions is the last resort.
 func (l List) FindEnd() *Source {
 	if len(l.Sources) == 0 {
 		return nil
+	}
+	if sound := l.Filter(func(s Source) bool { return !s.LacksRevisions }); len(sound.Sources) > 0 {
+		l = sound
 	}
 	newest := l.Sources[0]
 	if backups := lists.Filter(l.Sources, func(s Source) bool { return s.Kind == Backup }); len(backups) > 0 {

@@ -25,9 +25,13 @@ import (
 // checkTimeout limits one check. A cluster whose members do not answer takes some seconds.
 const checkTimeout = 40 * time.Second
 
+// hashTime is added for --hash. A third of it is enough to receive a snapshot of 8 GiB.
+const hashTime = 40 * time.Minute
+
 // checkFlags are those of etcdplay check.
 type checkFlags struct {
-	site.Target // only inventory and cluster
+	isUrgent    bool // a repair waits for the check, so hash does not prolong it
+	site.Target      // only inventory and cluster
 	endpoints   []string
 	client      clientFlags
 	login       loginFlags
@@ -161,6 +165,9 @@ func checkTextfile(file string) error {
 // checkOnce checks the cluster, and writes the metrics if a file is wanted.
 func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) (check.Report, error) {
 	limit := checkTimeout + t.trialTime + t.sampleTime
+	if f.hash && !f.isUrgent {
+		limit += hashTime
+	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{

@@ -91,7 +91,7 @@ const longTrialTime = 10 * time.Minute
 func (r *repairCommand) Check() (check.Report, error) {
 	in := r.ui.CatchSignals()
 	defer in.Stop()
-	f := checkFlags{Target: r.request.Target, hash: true}
+	f := checkFlags{Target: r.request.Target, hash: true, isUrgent: true}
 	t, err := targetOfInventory(in.Ctx, r.ui, f, r.inventory, nil)
 	if err != nil {
 		return check.Report{}, err

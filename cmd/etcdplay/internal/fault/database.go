@@ -16,6 +16,8 @@ func databaseFaults() []Fault {
 		{Kind: "database-empty", Summary: "the database file is empty", requires: whole, apply: offline(editDatabase(emptyDatabase))},
 		{Kind: "database-missing", Summary: "the database file is deleted", requires: whole, apply: offline(remove(databaseFile))},
 		{Kind: "database-old", Summary: "the database is an older copy, but the WAL is current", requires: running, apply: withOldCopy(putBack(databaseFile))},
+		{Kind: "database-root-stale", Summary: "the disk has lost the last write of the database's root page", requires: running, apply: withManyKeys(loseRootPage)},
+		{Kind: "database-keys-stale", Summary: "the disk has lost the last write of the top page of the keys, and etcd serves only the newest", requires: running, apply: withManyKeys(loseTopPage)},
 		{Kind: "writes-lost", Summary: "the database lacks writes that it counts as applied", MinMembers: 3, requires: running, apply: withOldCopy(loseWrites)},
 		{Kind: "value-changed", Summary: "one value in the database differs from that of the others", MinMembers: 3, requires: running, apply: changeValue},
 	}
@@ -47,6 +49,34 @@ func zeroPage(db *database) {
 		page = keys[len(keys)-1].page
 	}
 	clear(page)
+}
+
+// withManyKeys writes until the keys fill several pages, and then changes the database behind a raft snapshot.
+func withManyKeys(edit func(*database)) func(context.Context, *scene) error {
+	return func(ctx context.Context, s *scene) error {
+		if _, err := s.write(ctx, os.Getpagesize()/40); err != nil {
+			return err
+		}
+		return s.offline(ctx, takeSnapshot, editDatabase(edit))
+	}
+}
+
+func loseRootPage(db *database) { makeStale(db, db.root) }
+
+func loseTopPage(db *database) {
+	for _, e := range db.entries(db.page(db.root), 0) {
+		if string(e.key) == "key" {
+			makeStale(db, le.Uint64(e.value))
+		}
+	}
+}
+
+// makeStale gives a page the content of the newest leaf of keys. bbolt reuses the pages of such leaves all the time, so
+// that is what a page most often has before a write.
+func makeStale(db *database, id uint64) {
+	const idSize = 8
+	keys := db.bucket("key")
+	copy(db.page(id)[idSize:], keys[len(keys)-1].page[idSize:])
 }
 
 func spoilPages(db *database) { spoil(db.content[2*os.Getpagesize():]) }

@@ -92,7 +92,7 @@ func (j *judge) classifyCopy(h *facts.Host) world.Remains {
 	c.LastWrite = d.LastWrite
 	if d.Outline != nil {
 		// Beside a quorum, a database that is in use may go on after the members were asked.
-		c.Readable = d.Whole || (d.Locked && !j.HasQuorum())
+		c.Readable = (d.Whole && d.Missing.Count == 0) || (d.Locked && !j.HasQuorum())
 		c.Revision = d.Outline.Revision
 		c.Applied = d.Outline.Applied
 		c.Learner = d.Learner
@@ -198,7 +198,7 @@ func (j *judge) classifyData(m world.Member) recovery.Data {
 func (j *judge) classifyServedData(m world.Member, h *facts.Host) recovery.Data {
 	b := j.Cluster.Budget()
 	switch {
-	case h.WALLacksWrites:
+	case h.WALLacksWrites, j.skipsWrites(m):
 		return recovery.Unsafe
 	case servesDeleted(h) && b.Tolerance() <= 0:
 		return recovery.Unsafe

@@ -22,6 +22,7 @@ const (
 	DataMissing
 	DataOfOtherCluster
 	DataDamaged
+	RevisionsMissing
 	WALTruncated
 	RaftSnapshotMissing
 	ElectedOnOldWAL
@@ -63,6 +64,8 @@ func (j *judge) findStoredFault(m world.Member, h *facts.Host) DataFault {
 		return DataOfOtherCluster
 	case d.Problem != "" && !j.canFillWAL(h) && !canRebuildDatabase(h):
 		return DataDamaged
+	case d.Missing.Count > 0:
+		return RevisionsMissing
 	case d.IsLogCut() && !j.canFillWAL(h):
 		return WALTruncated
 	case d.Snap == 0 && exitedOnMissingSnapshot(h):

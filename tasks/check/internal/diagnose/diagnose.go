@@ -71,6 +71,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.judgeInventory()
 		j.judgeAlarms()
 		j.judgeData()
+		j.judgeDatabase()
 		j.judgeHistory()
 		j.judgeVersions()
 		j.judgeNextStart()

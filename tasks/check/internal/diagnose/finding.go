@@ -70,7 +70,7 @@ const (
 // faultCodes are the findings with which a cluster is broken, even if nothing is known to help.
 var faultCodes = []string{
 	"unreachable", "wrong-cluster", "several-clusters", "no-quorum", "no-leader",
-	"data-went-back", "data-differs", "log-incomplete",
+	"data-went-back", "database-damaged", "data-differs", "log-incomplete",
 	"alarm-corrupt", "alarm-nospace", "alarm-unknown",
 	"force-new-cluster", "stray-etcd", "peers-apart",
 	"member-down", "member-in-other-cluster", "member-not-started", "credentials-refused",

@@ -129,6 +129,10 @@ type (
 	HashDenied struct{}
 	// HashMissing is members that gave no hash.
 	HashMissing struct{}
+	// SkipsWrites, ServesDamage and DatabaseUnread are what Facts.Database shows.
+	SkipsWrites    struct{}
+	ServesDamage   struct{}
+	DatabaseUnread struct{}
 	// HistoryChanged is a break that only the recorder of an earlier release has seen.
 	HistoryChanged struct{ sources.Break }
 	// DataWentBack is a cluster with fewer writes than a source, or than the database on a host.

@@ -120,6 +120,8 @@ func describeDataFault(d diagnose.Down) string {
 		return "its data belongs to another cluster, " + h.Data.Cluster
 	case diagnose.DataDamaged:
 		return h.Data.Problem + describeTrial(h)
+	case diagnose.RevisionsMissing:
+		return "the database is damaged: it lacks " + h.Data.Missing.String()
 	case diagnose.WALTruncated:
 		return fmt.Sprintf("the WAL is truncated: it ends at index %d, but the database is at index %d", h.Data.Index, h.Data.Outline.Applied)
 	case diagnose.RaftSnapshotMissing:

@@ -1,6 +1,7 @@
 package wording
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -44,6 +45,15 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
 	case diagnose.DataWentBack:
 		return w.describeLoss(p)
+	case diagnose.SkipsWrites:
+		return say(fmt.Sprintf("%s drops new writes: its WAL has lost its end, so its raft index is %d, while its database is at index %d.",
+			f.About, w.Database.Committed, w.Database.Applied), "Rebuild the cluster from its current data.")
+	case diagnose.ServesDamage:
+		damage := cmp.Or(w.Database.Damage, "it lacks "+w.Database.Missing.String()+", which no compaction has removed")
+		return say("The database of "+f.About+" is damaged, and has probably lost keys: "+damage+".",
+			"Stop etcd on all members now, because each write can overwrite the lost keys. Then run `"+w.Command("repair")+"`, which salvages them or offers a backup.")
+	case diagnose.DatabaseUnread:
+		return say("The database of "+f.About+" was not searched for missing revisions: "+prose.OneLine(w.Database.Unread)+".", "")
 	case diagnose.HistoryChanged:
 		return say(fmt.Sprintf("The cluster may have lost writes: it did not continue its recorded history after revision %d of %s.", p.Revision, p.Time.UTC().Format(time.DateTime)),
 			"Compare it with that moment: `"+w.Command("keys", "diff", "--at", p.Time.UTC().Format(time.RFC3339Nano))+"`. If nothing is missing, "+w.describeAcceptance(p.Break)+".")

@@ -131,7 +131,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	case h.Whole && h.Applied < h.Snap:
 		// At its start, etcd takes the database that the leader has sent with the snapshot.
 		if _, err := os.Stat(filepath.Join(snapDir, receivedName(h.Snap))); errors.Is(err, fs.ErrNotExist) {
-			problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the WAL begins after the snapshot at %d", h.Applied, h.Snap))
+			problems = append(problems, fmt.Sprintf("the database is outdated: it ends at index %d, but etcd replays the WAL only after the raft snapshot at %d", h.Applied, h.Snap))
 		}
 		h.Whole = h.Applied > 0 // etcd replaces a missing database by an empty one
 	case h.Whole && h.LogReadable && h.Index < h.Applied:
@@ -300,7 +300,7 @@ func (h *Observation) readDB(file string, skipPages bool) error {
 	if skipPages {
 		return db.View(h.readBuckets)
 	}
-	if err := checkEntries(file); err != nil {
+	if err := h.checkEntries(file); err != nil {
 		return err
 	}
 	return db.View(func(tx *bbolt.Tx) error {
@@ -315,9 +315,10 @@ func (h *Observation) readDB(file string, skipPages bool) error {
 	})
 }
 
-// checkEntries returns the reason for which a snapshot of the database would be refused.
-func checkEntries(file string) error {
-	_, err := dbfile.CheckEntries(file, file, io.Discard, func(etcddb.Row) {})
+// checkEntries returns the reason for which a snapshot of the database would be refused. It sets Missing.
+func (h *Observation) checkEntries(file string) error {
+	report, err := dbfile.CheckEntries(file, file, io.Discard, func(etcddb.Row) {})
+	h.Missing = report.Missing
 	damage, isDamaged := errors.AsType[*etcddb.Damage](err)
 	switch {
 	case !isDamaged:

@@ -6,6 +6,7 @@ package datadir
 import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 )
 
@@ -59,6 +60,8 @@ type Observation struct {
 	LogTrails bool `json:"log_trails,omitempty"`
 	// Rebuildable is set if the database is missing or empty, and the other files have all that was in it.
 	Rebuildable bool `json:"rebuildable,omitempty"`
+	// Missing has the revisions that a database lacks although it is Whole. etcd starts on it, and serves what is left.
+	Missing etcddb.Missing `json:"missing,omitzero"`
 	// DatabaseUnused is set if etcd has created the database, and has exited before it stored anything.
 	DatabaseUnused bool `json:"database_unused,omitempty"`
 

@@ -46,7 +46,8 @@ type Contents struct {
 
 	URLs []MemberURLs `json:"urls,omitempty"` // of those members
 
-	Warnings []string `json:"warnings,omitempty"` // signs of damage that do not prevent a restore
+	Warnings         []string `json:"warnings,omitempty"`          // signs of damage that do not prevent a restore
+	MissingRevisions int64    `json:"missing_revisions,omitempty"` // see etcddb.Missing
 }
 
 // MemberURLs is what a member advertises. The JSON is that of etcd's bucket of members.

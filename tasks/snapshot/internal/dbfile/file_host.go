@@ -90,6 +90,7 @@ func (c *Contents) readKeys(file, path string) error {
 	})
 	c.Hash, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), int64(len(present))
 	c.Revision, c.Warnings = report.Last, report.Warnings
+	c.MissingRevisions = report.Missing.Count
 	for _, m := range report.Members {
 		c.Members = append(c.Members, m.ID)
 		c.URLs = append(c.URLs, MemberURLs{Peers: m.PeerURLs, Clients: m.ClientURLs})

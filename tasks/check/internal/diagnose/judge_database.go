@@ -1,0 +1,30 @@
+package diagnose
+
+import (
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// judgeDatabase is for what the leader's own database shows. If other members have other data, their comparison decides.
+func (j *judge) judgeDatabase() {
+	d := j.Database
+	m := j.memberWith(d.MemberID)
+	isOutvoted := j.Data != nil && !j.Data.Equal
+	switch {
+	case d.MemberID == "" || m == nil:
+	case j.skipsWrites(*m) && !j.Host(m.Host).WALLacksWrites:
+		f := j.add(Critical, "log-incomplete", j.LabelOf(*m), SkipsWrites{})
+		j.offerSteps(f, j.steps.Select(findMachine(j.state, *m), recovery.Rebuild))
+	case j.servesDamage() && !isOutvoted && m.Lacks == 0:
+		j.add(Critical, "database-damaged", j.LabelOf(*m), ServesDamage{}).require(NeedData)
+	case d.Unread != "" && (j.Data == nil || j.Data.Denied == ""):
+		j.add(Note, "data-not-compared", j.LabelOf(*m), DatabaseUnread{})
+	}
+}
+
+func (j *judge) servesDamage() bool { return j.Database.Missing.Count > 0 || j.Database.Damage != "" }
+
+// skipsWrites reports whether the member's raft index is below that of its database, so that it takes new writes for old ones.
+func (j *judge) skipsWrites(m world.Member) bool {
+	return m.ID == j.Database.MemberID && j.Database.Committed < j.Database.Applied
+}

@@ -1,0 +1,125 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/snapstream"
+)
+
+// DatabaseFacts is what a snapshot shows of a member that serves. A comparison with other members cannot show it if
+// there are none, or if they have copied the damage.
+type DatabaseFacts struct {
+	MemberID string
+	Missing  etcddb.Missing `json:",omitzero"`
+	// Applied is the database's consistent index, and Committed is the raft index that the member reported afterwards.
+	// Both are zero unless that was lower, which proves that the WAL has lost its end.
+	Applied, Committed uint64
+	Damage             string // why the snapshot could not be restored; "" if it could
+	Unread             string // why it was not read although that was asked for
+}
+
+const (
+	// snapshotTimeout is for a large database. A member that sends nothing is noticed earlier.
+	snapshotTimeout = 30 * time.Minute
+	// snapshotRate is the bytes per second that a member is expected to send at least. A snapshot that would not arrive
+	// in time is cancelled at once, since it only loads the leader.
+	snapshotRate = 12 << 20
+)
+
+// examineDatabase reads the leader's database, if that is wanted or small. The result is zero otherwise. It uses at most
+// a third of the time that ctx has left.
+func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool) DatabaseFacts {
+	leader := c.Member(c.Leader)
+	if leader == nil || leader.Health != world.Healthy || leader.Endpoint == "" {
+		return DatabaseFacts{}
+	}
+	timeout := snapshotTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline) / 3
+	}
+	if !isWanted {
+		if leader.InUse > littleData {
+			return DatabaseFacts{}
+		}
+		timeout = min(timeout, littleTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	facts := DatabaseFacts{MemberID: leader.ID}
+	err := facts.read(ctx, &Session{Cluster: c, access: a}, leader.Endpoint, int64(timeout.Seconds()*snapshotRate))
+	if damage, ok := errors.AsType[*etcddb.Damage](err); ok && damage.Verdict == etcddb.Corrupt {
+		facts.Damage = damage.Reason
+	} else if err != nil && isWanted {
+		facts.Unread = err.Error()
+	}
+	return facts
+}
+
+func (d *DatabaseFacts) read(ctx context.Context, s *Session, endpoint string, mostBytes int64) error {
+	f, err := keyset.CreateScratch()
+	if err != nil {
+		return err
+	}
+	defer f.Close() // it has no name, so this frees its space
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	room := measureRoom(f)
+	var size int64
+	err = s.SendTo(ctx, endpoint, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		return snapstream.Receive(s.AddLogin(ctx, cc), cc, f, func(done, total int64) {
+			size = done
+			switch {
+			case total > mostBytes:
+				cancel(fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash")))
+			case total > room:
+				cancel(errors.New("its snapshot would take more than half of the free space in TMPDIR"))
+			}
+		})
+	})
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	db, err := etcddb.Open(f, size, "the snapshot")
+	if err != nil {
+		return err
+	}
+	report, err := db.Check(ctx, io.Discard, func(etcddb.Row) error { return nil })
+	if err != nil {
+		return err
+	}
+	d.Missing = report.Missing
+	return d.compareIndexes(ctx, s, endpoint, report.Applied)
+}
+
+// compareIndexes asks the member again only if its database seems to be ahead of the survey, as it is after any write.
+func (d *DatabaseFacts) compareIndexes(ctx context.Context, s *Session, endpoint string, applied uint64) error {
+	if applied <= s.Cluster.Member(d.MemberID).Applied {
+		return nil
+	}
+	status, err := s.access.ReadStatus(ctx, endpoint)
+	if err == nil && status.Leader != 0 && status.RaftIndex < applied {
+		d.Applied, d.Committed = applied, status.RaftIndex
+	}
+	return err
+}
+
+// measureRoom returns half of the free space beside a file, since a check may run on the disk of a member.
+func measureRoom(f *os.File) int64 {
+	var disk syscall.Statfs_t
+	_ = syscall.Fstatfs(int(f.Fd()), &disk) // after an error, there is no room
+	return int64(disk.Bavail) * int64(disk.Bsize) / 2
+}
