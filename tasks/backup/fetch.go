@@ -93,11 +93,15 @@ func (a fetchArgs) asName() string {
 }
 
 func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, error) {
+	return fetchBelow(ctx, l, a, l.StateDir)
+}
+
+func fetchBelow(ctx context.Context, l engine.Look, a fetchArgs, parent string) (fetched, error) {
 	places, err := a.places(l.Cluster)
 	if err != nil {
 		return fetched{}, err
 	}
-	dir, err := openFetchDir(l.StateDir)
+	dir, err := openFetchDir(parent)
 	if err != nil {
 		return fetched{}, err
 	}
@@ -309,7 +313,7 @@ func IsChoice(text string) bool {
 // and what the operator has to know about the choice. For the name at:MOMENT, b is the backup that the
 // snapshot was built from, but with the Snapshot, TotalKeys, Revision and Taken of that moment.
 func FetchSnapshot(ctx context.Context, l engine.Look, name string) (path string, b Backup, notes []string, err error) {
-	s, err := FetchSource(ctx, l, name)
+	s, err := FetchSource(ctx, l, name, l.StateDir)
 	return s.Path, s.Backup, s.Notes, err
 }
 
@@ -323,13 +327,13 @@ type FetchedSource struct {
 	Mismatch string
 }
 
-// FetchSource is FetchSnapshot for callers that write the keys to a cluster.
-func FetchSource(ctx context.Context, l engine.Look, name string) (FetchedSource, error) {
+// FetchSource is FetchSnapshot with the snapshot below dir. l.StateDir is then only searched for segments that wait.
+func FetchSource(ctx context.Context, l engine.Look, name, dir string) (FetchedSource, error) {
 	a := fetchArgs{Name: name, AllowDoubts: true}
 	if at, isMoment := strings.CutPrefix(name, momentPrefix); isMoment {
 		a.Name, a.At = "", at
 	}
-	f, err := observeFetch(ctx, l, a)
+	f, err := fetchBelow(ctx, l, a, dir)
 	s := FetchedSource{Path: f.Path, Backup: f.asSnapshot(), Notes: slices.Concat(f.Doubts, f.Notes)}
 	if f.Built != nil {
 		s.Notes = append(s.Notes, "built from backup "+f.Name+"; "+f.Built.describeProof())

@@ -37,7 +37,7 @@ func TestWrongHashNeedsConfirmation(t *testing.T) {
 	if _, err := observeFetch(t.Context(), p.look, fetchArgs{At: "9"}); err == nil || !strings.Contains(err.Error(), "at=6") {
 		t.Errorf("without allow_doubts: got %v, want a refusal that offers revision 6", err)
 	}
-	if s, err := FetchSource(t.Context(), p.look, "at:10"); err != nil || s.Mismatch == "" {
+	if s, err := FetchSource(t.Context(), p.look, "at:10", t.TempDir()); err != nil || s.Mismatch == "" {
 		t.Errorf("got %+v, %v, want a mismatch", s, err)
 	}
 }

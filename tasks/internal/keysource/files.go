@@ -32,8 +32,7 @@ func (s *Source) openBackup(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir) // the open file stays readable
-	l.StateDir = dir
-	fetched, err := backup.FetchSource(ctx, l, s.Name.Text)
+	fetched, err := backup.FetchSource(ctx, l, s.Name.Text, dir)
 	if err != nil {
 		return err
 	}

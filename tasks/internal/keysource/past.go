@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/snapstream"
 )
 
 // etcd has two ways to give out its history. A watch makes the member read all revisions since the watch's first,
@@ -29,8 +30,6 @@ const watchedRevisions = 10000
 const (
 	watchTimeout    = 5 * time.Minute
 	snapshotTimeout = 2 * time.Hour
-	// snapshotPatience is how long a member may send nothing of a snapshot.
-	snapshotPatience = time.Minute
 )
 
 // readLiveHistory returns the history of the live cluster, as it was at the first call. notes say what it lacks.
@@ -69,7 +68,7 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (datab
 	}
 	var unwritten error
 	err = live.Send(ctx, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
-		err := receiveSnapshot(live.AddLogin(ctx, cc), cc, f, o.Look.Progress)
+		err := snapstream.Receive(live.AddLogin(ctx, cc), cc, f, o.Look.Progress)
 		if errors.As(err, new(*os.PathError)) { // another member would not help
 			unwritten = fmt.Errorf("cannot keep a snapshot of the cluster to read its history: %w. Free up space there, or set TMPDIR to another directory", err)
 			return nil
@@ -80,36 +79,6 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (datab
 		return database{}, err
 	}
 	return o.readDatabase(ctx, f, "the snapshot that the cluster has sent")
-}
-
-// receiveSnapshot replaces the content of a file by a member's snapshot.
-func receiveSnapshot(ctx context.Context, cc *grpc.ClientConn, f *os.File, progress func(done, total int64)) error {
-	if err := f.Truncate(0); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	silence := time.AfterFunc(snapshotPatience, cancel)
-	defer silence.Stop()
-	stream, err := pb.NewMaintenanceClient(cc).Snapshot(ctx, &pb.SnapshotRequest{})
-	if err != nil {
-		return err
-	}
-	for size := int64(0); ; {
-		part, err := stream.Recv()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		silence.Reset(snapshotPatience)
-		if _, err := f.WriteAt(part.Blob, size); err != nil {
-			return err
-		}
-		size += int64(len(part.Blob))
-		progress(size, size+int64(part.RemainingBytes))
-	}
 }
 
 func (o *Opener) readPastFromWatch(ctx context.Context, live *Cluster) (h *keyset.History, notes []string, err error) {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -97,8 +98,8 @@ func (v *verifier) noteDamage(base segment.Base, damage string) {
 		return
 	}
 	v.damaged = base.Name
-	v.r.report(Problem, "the recording in %s is damaged: %s. The recorder takes a new backup. Check the storage, and run `etcdplay backups --verify` to see what can still be restored",
-		v.Name, damage)
+	v.r.report(Problem, "the recording in %s is damaged: %s. The recorder takes a new backup. Check the storage, and run %s to see what can still be restored",
+		v.Name, damage, advice.Inline("backups", "--verify"))
 	v.reject(base)
 }
 

@@ -96,13 +96,15 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 	all := r.inv.Hosts(r.site)
 	pool := ui.Site.NewPool(all, scrub)
 	defer pool.Close()
+	state, _ := ui.Site.StateDir() // without one, no segments wait
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: r.site, Hosts: all}, runs.Env{
-		Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: dir, Version: site.Version(),
+		Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Version: site.Version(),
 	})
-	file, b, notes, err := backup.FetchSnapshot(ctx, look, r.snapshot)
+	fetched, err := backup.FetchSource(ctx, look, r.snapshot, dir)
 	if err != nil {
 		return "", "", err
 	}
+	file, b, notes := fetched.Path, fetched.Backup, fetched.Notes
 	if strings.HasPrefix(r.snapshot, keyspace.SpellMoment("")) {
 		for _, n := range notes {
 			ui.Notice("rehearsal", "", fmt.Sprintf("Revision %d: %s.", b.Revision, n))
