@@ -35,6 +35,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 	"github.com/etcdplay/etcdplay/tasks/network"
 	"github.com/etcdplay/etcdplay/tasks/program"
+	"github.com/etcdplay/etcdplay/tasks/salvage"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 	"github.com/etcdplay/etcdplay/tasks/upgrade"
@@ -49,6 +50,7 @@ func Types() []*engine.Type {
 		snapshot.Types(),
 		backup.Types(),
 		keys.Types(),
+		salvage.Types(),
 		systemd.Types(),
 		file.Types(),
 		certs.Types(),

@@ -8,11 +8,12 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/certs"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/salvage"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 	"github.com/etcdplay/etcdplay/tasks/upgrade"
 )
 
 // Verbs lists the operations that task types run on a host in a process of this program.
 func Verbs() []onhost.Verb {
-	return slices.Concat(snapshot.Verbs(), upgrade.Verbs(), clientcert.Verbs(), certs.Verbs())
+	return slices.Concat(snapshot.Verbs(), salvage.Verbs(), upgrade.Verbs(), clientcert.Verbs(), certs.Verbs())
 }

@@ -53,6 +53,7 @@ var typedPages = []typedPage{
 	{path: "docs/how-to/patroni.md"},
 	{path: "docs/how-to/rehearsals.md", commands: 3},
 	{path: "docs/how-to/restore.md", commands: 8},
+	{path: "docs/how-to/salvage.md", commands: 4},
 	{path: "docs/how-to/testing.md", commands: 1},
 	{path: "docs/reference/inventory.md"},
 }

@@ -125,6 +125,8 @@ var layers = []layer{
 	{path: "tasks/snapshot/internal/dbfile", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/packing", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/snapshot/", "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/internal/survey", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress/zstd", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
+	{path: "tasks/salvage/internal", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "google.golang.org/protobuf"}},
+	{path: "tasks/salvage", ours: append([]string{"tasks/salvage/", "tasks/backup", "tasks/internal/packing", "tasks/onhost"}, tasksMay...)},
 	{path: "tasks/keyspace", ours: []string{"engine", "tasks/internal", "tasks/internal/keys", "tasks/internal/keyset", "tasks/internal/keysource"}},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},

@@ -26,7 +26,7 @@ var ownFiles = []string{
 	"engine/conn/internal/", "tasks/onhost/", "tasks/internal/datatrial/", "tasks/internal/etcdbinary/", "tasks/systemd/reboot.go", "tasks/internal/v2data/replay_host.go",
 	"cmd/etcdplay/rehearsal/capacity.go", "cmd/etcdplay/internal/site/edit_file.go",
 	// Data of any size, which is streamed or copied as it is: snapshots, programs, uploads, bug reports.
-	"tasks/snapshot/", "tasks/internal/keysource/", "tasks/internal/rebuild/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
+	"tasks/snapshot/", "tasks/salvage/", "tasks/internal/keysource/", "tasks/internal/rebuild/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
 	"tasks/internal/etcddb/", "tasks/backup/fetch_parts.go",
 	"tasks/fetch/archive.go", "tasks/file/download.go", "tasks/file/upload.go", "tasks/program/install.go", "tasks/program/source.go",
 	"cmd/etcdplay/internal/schedulecmd/schedule_trial.go",

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// Exit codes of the program. They never change their meaning.
+// Exit codes of the program. They never change their meaning. The command salvage also has 10.
 const (
 	ExitOK          = 0   // done, or nothing to do
 	ExitFailed      = 1   // a task failed; the state is known

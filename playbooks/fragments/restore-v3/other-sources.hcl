@@ -1,7 +1,7 @@
 # Whether another source has writes that the snapshot lacks. The headline says so.
 locals {
   surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
-  compared  = etcd::loss(task.data, task.before, cluster.members[*].name, local.saves ? null : local.offered)
+  compared  = etcd::loss(local.counted_data, task.before, cluster.members[*].name, local.saves ? null : local.offered)
   remarks   = join("", [for text in task.other_sources.remarks : "; ${text}"])
 }
 

@@ -1,8 +1,8 @@
 # What is lost, and what else the operator has to know. local.left is the part that needs no snapshot.
 locals {
   left     = etcd::loss(task.data, task.before, cluster.members[*].name, null)
-  loss     = etcd::loss(task.data, task.before, cluster.members[*].name, merge(local.offered, { revision = local.revision }))
-  sure     = task.before.quorum || local.left.highest == 0 ? local.left.answer : local.loss.answer
+  loss     = etcd::loss(local.counted_data, task.before, cluster.members[*].name, merge(local.offered, { revision = local.revision }))
+  sure     = local.salvages_all ? local.salvage_answer : task.before.quorum || local.counted_highest == 0 ? local.left.answer : local.loss.answer
   old_id   = task.before.cluster_id != "" ? task.before.cluster_id : local.left.cluster_id
   own_data = { for name, d in task.data : name => d if !contains(task.before.other, name) }
   space    = etcd::quota(local.size, local.restored[*].name, task.settings, cluster.settings).message
@@ -41,6 +41,12 @@ task "confirm" "right_backup" {
   when    = length(local.doubts) > 0
   message = local.wanted_moment == null ? local.other_backup : local.other_moment
   typed   = local.wanted_moment == null ? "use backup ${task.fetch.name}" : "use revision ${task.fetch.revision}"
+}
+
+task "confirm" "salvaged" {
+  when    = local.salvages && !local.salvages_all
+  message = local.salvage_warning
+  typed   = local.salvage_answer
 }
 
 include "recovery/questions" {}

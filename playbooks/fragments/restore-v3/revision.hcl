@@ -1,6 +1,6 @@
 # Kubernetes continues to watch from the last revision that it saw, so the new cluster has to begin above it.
 locals {
-  raise     = etcd::raise_revision(local.revision, local.left.highest, run.started_at)
+  raise     = etcd::raise_revision(local.revision, max(local.left.highest, local.counted_highest), run.started_at)
   may_raise = !var.keep_revision && var.revision_bump == 0
   raises    = local.may_raise && local.kubernetes
   bump      = local.raises ? local.raise.bump : var.revision_bump

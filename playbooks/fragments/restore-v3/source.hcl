@@ -26,10 +26,11 @@ locals {
   named    = local.is_built ? var.at : local.names_host_file ? local.path_on_host : var.snapshot
 
   # A backup or a moment is fetched to this machine, unless the snapshot is a path. Without either, a snapshot is saved.
-  saves    = var.snapshot == null && var.at == null
+  saves    = var.snapshot == null && var.at == null && !local.salvages
   backup   = local.moment != null || (local.snapshot_host == null && !startswith(local.source_text, "/"))
-  snapshot = local.backup ? task.fetch.path : local.named
+  snapshot = local.salvages ? task.salvage.path : local.backup ? task.fetch.path : local.named
   origin = (
+    local.salvages ? "the salvaged data of ${local.salvaged_host}, at revision ${local.salvaged_revision}" :
     local.moment != null ? "revision ${task.fetch.revision}, recorded ${task.fetch.taken}" :
     local.backup ? "backup ${task.fetch.name}, taken ${task.fetch.taken}" :
     coalesce(var.snapshot, local.named, "a new snapshot")
@@ -66,6 +67,8 @@ task "assert" "one_snapshot_host" {
   condition     = local.named_host != "" && var.snapshot_on == null
   error_message = var.snapshot_on == null ? "The inventory has no host for ${local.source_text}. Write snapshot=HOST:/PATH with the name of a host block." : "snapshot names its host already. Leave out snapshot_on."
 }
+
+include "restore-v3/salvage" {}
 
 # After all checks that need no snapshot, since it can be large.
 task "etcd_backup_fetch" "fetch" {

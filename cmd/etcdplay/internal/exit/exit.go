@@ -16,6 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
+// Partial is the exit code of a salvage with a partial result. All other codes are those of package runs.
+const Partial = 10
+
 // UsageError is an error in the command line. Nothing was changed.
 type UsageError struct {
 	Text string

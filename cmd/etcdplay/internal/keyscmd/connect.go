@@ -24,6 +24,16 @@ func (c *command) connect(ctx context.Context, sources []keyspace.Source) (engin
 		c.ui.Select(advice.Select(c.target.Inventory, c.target.Cluster))
 		return engine.Look{}, func() {}, nil
 	}
+	return c.openInventory(ctx, needs{
+		cluster:   slices.ContainsFunc(sources, keyspace.Source.NeedsCluster),
+		clusterID: slices.ContainsFunc(sources, keyspace.Source.IsBackup),
+	})
+}
+
+// needs says what has to be found out beyond the inventory.
+type needs struct{ cluster, clusterID bool }
+
+func (c *command) openInventory(ctx context.Context, n needs) (engine.Look, func(), error) {
 	path, err := c.ui.Site.ChooseInventory(&c.target, "")
 	if err != nil {
 		return engine.Look{}, nil, err
@@ -42,12 +52,12 @@ func (c *command) connect(ctx context.Context, sources []keyspace.Source) (engin
 	}
 	pool := c.ui.Site.NewPool(inv.Hosts(cluster), scrub)
 	pool.KeysApart = true // a refused host key is the problem of one backup destination
-	if slices.ContainsFunc(sources, keyspace.Source.NeedsCluster) {
+	if n.cluster {
 		if inv, cluster, err = site.CompleteCluster(ctx, pool, inv, cluster); err != nil {
 			pool.Close()
 			return engine.Look{}, nil, err
 		}
-	} else if slices.ContainsFunc(sources, keyspace.Source.IsBackup) {
+	} else if n.clusterID {
 		cluster.ID = cmp.Or(c.askClusterID(ctx, inv, cluster, scrub), cluster.ID)
 	}
 	state, _ := c.ui.Site.StateDir() // only a backup needs one, and then says so

@@ -1,5 +1,5 @@
-// Package keyscmd is the command keys, which looks into the live cluster, backups, snapshots and data directories.
-// It changes nothing. It must not know how a source is read. Begin reading at command.run.
+// Package keyscmd has the commands keys, which looks into the live cluster, backups, snapshots and data directories,
+// and salvage. They change no source. It must not know how a source is read. Begin reading at command.run.
 package keyscmd
 
 import (

@@ -1,0 +1,140 @@
+// Package salvage makes a snapshot from a damaged data directory, and has the task type etcd_salvage. It copies the
+// member's files to this machine, and finds a backup for the base. It must not change a host, nor know how a snapshot
+// is restored. Begin reading at Run; package assemble says what "complete" rests on.
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/salvage/internal/assemble"
+)
+
+// Report describes a salvaged snapshot.
+type Report = assemble.Report
+
+// ErrInUse is wrapped by the error for data that a running etcd has open.
+var ErrInUse = errors.New("the data is in use")
+
+// Options says what is salvaged. All paths are absolute.
+type Options struct {
+	Host string // "" for this machine
+	Dir  string // a data directory, or its directory member
+	// WALDir is "" for the directory in the settings of the host's member, or else the one in Dir.
+	WALDir string
+	// Base is the path of a snapshot on this machine, or a backup as etcd_backup_fetch names it. With "", the newest
+	// backups of the same cluster ID are tried.
+	Base string
+	Etcd string // the binary on this machine that replays; "" to choose one
+	To   string // the snapshot, on this machine
+}
+
+func (o Options) source() string {
+	if o.Host == "" {
+		return o.Dir
+	}
+	return o.Host + ":" + o.Dir
+}
+
+// ReportPath returns where the report on a snapshot is stored.
+func ReportPath(snapshot string) string { return snapshot + ".salvage.json" }
+
+// Run writes the snapshot and its report, both with mode 0600. It replaces no snapshot. A partial result is not an error.
+// For a directory of this machine, l needs only Say and Progress.
+func Run(ctx context.Context, l engine.Look, o Options) (Report, error) {
+	if err := o.check(); err != nil {
+		return Report{}, engine.Tag(err, runs.ErrInput)
+	}
+	return produce(ctx, l, o, ReportPath(o.To))
+}
+
+func (o Options) check() error {
+	if _, err := os.Lstat(o.To); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, fmt.Errorf("%s already exists. Choose another name for the snapshot", o.To))
+	}
+	parent, err := filepath.EvalSymlinks(filepath.Dir(o.To))
+	if err != nil {
+		return fmt.Errorf("the snapshot cannot be written: %w. Choose an existing directory", err)
+	}
+	for _, input := range []string{o.Dir, cmp.Or(o.WALDir, o.Dir)} {
+		if o.Host == "" && isInside(parent, input) {
+			return fmt.Errorf("%s is inside %s, which a salvage never changes. Choose another directory, best on another disk", o.To, input)
+		}
+	}
+	return nil
+}
+
+func isInside(resolved, dir string) bool {
+	dir, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return false
+	}
+	below, err := filepath.Rel(dir, resolved)
+	return err == nil && filepath.IsLocal(below)
+}
+
+// produce works in a directory beside the snapshot, since /tmp is often in memory.
+func produce(ctx context.Context, l engine.Look, o Options, reportPath string) (r Report, err error) {
+	scratch, err := os.MkdirTemp(filepath.Dir(o.To), "etcdplay-salvage-")
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = cmp.Or(err, removeScratch(scratch)) }()
+	q := assemble.Request{Etcd: o.Etcd, Scratch: scratch, To: filepath.Join(scratch, "salvaged.db")}
+	notes, err := copyData(ctx, l, o, &q)
+	if err != nil {
+		return r, err
+	}
+	if r, err = tryBases(ctx, l, o.Base, q); err != nil {
+		return r, err
+	}
+	r.Source, r.Snapshot, r.Notes = o.source(), o.To, append(r.Notes, notes...)
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return r, err
+	}
+	unfinished := filepath.Join(scratch, "report.json")
+	if err := os.WriteFile(unfinished, append(text, '\n'), 0o600); err != nil {
+		return r, err
+	}
+	if err := os.Rename(unfinished, reportPath); err != nil { // first, so that no snapshot is without its report
+		return r, err
+	}
+	return r, os.Rename(q.To, o.To)
+}
+
+func removeScratch(dir string) error {
+	if os.RemoveAll(dir) == nil {
+		return nil
+	}
+	time.Sleep(time.Second) // after an interruption, the private etcd may have created one more file
+	return os.RemoveAll(dir)
+}
+
+// assembleHere shows the progress of the process that does the work.
+func assembleHere(ctx context.Context, l engine.Look, q assemble.Request) (r Report, err error) {
+	ended := make(chan error)
+	go func() { ended <- onhost.Here(ctx, assemble.Verb, q, &r) }()
+	for {
+		select {
+		case err := <-ended:
+			return r, err
+		case <-time.After(200 * time.Millisecond):
+		}
+		var p assemble.Progress
+		text, err := os.ReadFile(filepath.Join(q.Scratch, assemble.ProgressFile))
+		if err == nil && json.Unmarshal(text, &p) == nil {
+			l.Say("%s", p.Doing)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package salvage
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+)
+
+// Types lists the task types of this package.
+func Types() []*engine.Type {
+	return []*engine.Type{engine.Define(engine.Spec[taskArgs, Report, taskResults]{
+		Name: "etcd_salvage",
+		Doc: "Does what etcdplay salvage does for the data directory of a member, and keeps the snapshot in etcdplay's state directory on this machine. " +
+			"The host is only read. Its etcd may be in a restart loop, but must not keep running. " +
+			"The plan already does the work, and the run uses the same file, also when it is resumed. The snapshot has all data of etcd, " +
+			"including secrets: its mode is 0600, and it is removed when the run has succeeded.",
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour,
+		Usual:   engine.Usual{Seconds: 0.1, PerGiB: 2},
+		Observe: observeTask, Report: reportTask, Plan: planTask,
+	})}
+}
+
+type taskArgs struct {
+	Host         string `play:"host,required,nosecret" doc:"The name of the host whose data is salvaged."`
+	AllowPartial bool   `play:"allow_partial" doc:"Accept a result in which keys may be missing, outdated, or back after their deletion. Otherwise the task fails." default:"false"`
+}
+
+type taskResults struct {
+	Path            string   `play:"path" doc:"The path of the snapshot on this machine."`
+	SHA256          string   `play:"sha256" doc:"The SHA-256 of the snapshot."`
+	Complete        bool     `play:"complete" doc:"Whether the result is complete up to some revision. That does not mean that nothing is lost."`
+	Verdict         string   `play:"verdict" doc:"The result in words, such as: complete up to revision 4711, with 120 keys."`
+	Revision        int64    `play:"revision" doc:"The last revision in the snapshot."`
+	HighestRevision int64    `play:"highest_revision" doc:"The highest revision that the files show the member may have reached."`
+	Index           uint64   `play:"index" doc:"The last raft index in the member's files."`
+	MemberID        string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
+	Unproven        []string `play:"unproven" doc:"What the salvage cannot prove. Show it in a confirmation."`
+}
+
+func observeTask(ctx context.Context, l engine.Look, a taskArgs) (Report, error) {
+	if !filepath.IsAbs(l.StateDir) {
+		return Report{}, errors.New("this command has no state directory to keep a salvaged snapshot in")
+	}
+	if a.Host == "" {
+		return Report{}, errors.New("host is empty. Name the host of a member")
+	}
+	backup.RemoveFetched(l.StateDir, "") // what old plans have left
+	// Files named RUN.JOB*.keys stay while the run can be resumed. backup.RemoveFetched removes them after it.
+	host := sha256.Sum256([]byte(l.Cluster.Name + "\n" + a.Host))
+	stem := filepath.Join(l.StateDir, "fetched", fmt.Sprintf("%s.salvage-%x", l.RunID, host[:4]))
+	o := Options{Host: a.Host, Dir: l.Cluster.On(a.Host).DataDir, To: stem + ".db.keys"}
+	r, err := produceOnce(ctx, l, o, stem+".report.keys")
+	if err != nil {
+		return Report{}, err
+	}
+	if !r.Complete && !a.AllowPartial {
+		refusal := fmt.Errorf("the data of %s can be salvaged only in part: %s. Run %s, which says what is lost and how to restore the rest",
+			a.Host, strings.Join(r.Problems, "; "), advice.Inline("salvage", o.source(), "-o", "salvaged.db"))
+		return Report{}, errors.Join(refusal, os.Remove(o.To), os.Remove(stem+".report.keys"))
+	}
+	r.Doubtful = nil // a run records what it has observed, and must not record a user's key
+	return r, nil
+}
+
+// produceOnce returns what the plan has shown, whatever has become of the host's data.
+func produceOnce(ctx context.Context, l engine.Look, o Options, reportPath string) (r Report, err error) {
+	text, err := os.ReadFile(reportPath)
+	if err == nil && json.Unmarshal(text, &r) == nil {
+		if !hasSnapshot(ctx, r) {
+			return r, fmt.Errorf("the snapshot that the plan has salvaged, %s, is missing or has changed. Start a new run", r.Snapshot)
+		}
+		return r, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(o.To), 0o700); err != nil {
+		return r, err
+	}
+	return produce(ctx, l, o, reportPath)
+}
+
+func hasSnapshot(ctx context.Context, r Report) bool {
+	f, err := os.Open(r.Snapshot)
+	if err != nil {
+		return false
+	}
+	defer f.Close() // nothing was written
+	sums, err := etcddb.ComputeSums(ctx, f, r.Size)
+	return err == nil && sums.File == r.SHA256
+}
+
+func reportTask(_ taskArgs, r Report) taskResults {
+	return taskResults{
+		Path: r.Snapshot, SHA256: r.SHA256, Complete: r.Complete, Verdict: r.Verdict(), Revision: r.Revision,
+		HighestRevision: r.HighestRevision, Index: r.Index, MemberID: r.MemberID, Unproven: append([]string{}, r.Unproven...),
+	}
+}
+
+func planTask(p engine.Planning, a taskArgs, r Report) (engine.Planned, taskResults) {
+	if !p.Observed {
+		return engine.Planned{Summary: "a snapshot from the damaged data of a member"}, taskResults{}
+	}
+	planned := engine.Planned{Evidence: true, Summary: r.Source + ": " + r.Verdict(), Details: []engine.Detail{{Name: "made from", Value: r.Method()}}}
+	plans.AddDetails(&planned, "warning", r.Problems)
+	plans.AddDetails(&planned, "unproven", r.Unproven)
+	plans.AddDetails(&planned, "note", r.Notes)
+	return planned, reportTask(a, r)
+}
