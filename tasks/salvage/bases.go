@@ -29,10 +29,9 @@ const mostBackups = 3
 // tryBases salvages with the base that the operator has named, or else with the newest backups until one gives a
 // complete result.
 func tryBases(ctx context.Context, l engine.Look, named string, q assemble.Request) (r Report, err error) {
-	l.StateDir = q.Scratch // so no decrypted backup stays
 	l.Cluster.ID = readClusterID(q.WAL)
 	if named != "" {
-		b, err := openBase(ctx, l, named)
+		b, err := openBase(ctx, l, named, q.Scratch)
 		if err != nil {
 			return r, fmt.Errorf("the base cannot be used: %w", err)
 		}
@@ -76,7 +75,7 @@ func listBackups(ctx context.Context, l engine.Look) (names, notes []string) {
 // fetchBackups adds the backups to q, and returns a note on each that cannot be read.
 func fetchBackups(ctx context.Context, l engine.Look, names []string, q *assemble.Request) (notes []string) {
 	for _, name := range names {
-		b, err := openBase(ctx, l, name)
+		b, err := openBase(ctx, l, name, q.Scratch)
 		if err != nil {
 			notes = append(notes, prose.OneLine(err.Error()))
 			continue
@@ -106,9 +105,10 @@ func readHead(file string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, etcddb.Sector))
 }
 
-func openBase(ctx context.Context, l engine.Look, name string) (assemble.Base, error) {
+// openBase decrypts and unpacks only into the scratch directory, so that no copy stays.
+func openBase(ctx context.Context, l engine.Look, name, scratch string) (assemble.Base, error) {
 	if !filepath.IsAbs(name) {
-		fetched, err := backup.FetchSource(ctx, l, name, "")
+		fetched, err := backup.FetchSource(ctx, l, name, scratch)
 		return assemble.Base{Path: fetched.Path, Title: "backup " + fetched.Backup.Name}, err
 	}
 	b := assemble.Base{Path: name, Title: "snapshot " + name}
@@ -124,7 +124,7 @@ func openBase(ctx context.Context, l engine.Look, name string) (assemble.Base, e
 		return b, err
 	}
 	l.Say("unpacking %s", name)
-	b.Path = filepath.Join(l.StateDir, "unpacked.db")
+	b.Path = filepath.Join(scratch, "unpacked.db")
 	return b, unpack(ctx, name, b.Path)
 }
 
