@@ -162,6 +162,6 @@ func describeSalvage(r salvage.Report) string {
 	list("Notes", r.Notes, len(r.Notes))
 	fmt.Fprintf(&text, "\nSnapshot: %s (%s)\nReport:   %s\n", r.Snapshot, size.Format(r.Size), salvage.ReportPath(r.Snapshot))
 	fmt.Fprintf(&text, "\nLook into the snapshot, and then restore it:\n  %s\n  %s\n",
-		advice.Command("keys", "ls", "--from", r.Snapshot), advice.Run("restore-v3", "snapshot="+r.Snapshot))
+		advice.Command("keys", "ls", "--from", r.Snapshot), advice.Command("run", "restore-v3", "--var", "snapshot="+r.Snapshot))
 	return text.String()
 }
