@@ -174,7 +174,7 @@ func (j *job) listProblems(r *result) (problems []string) {
 	}
 	add(max(b.index, b.span.Last()) < j.wal.Last(), "the WAL is broken after index %d, so its entries up to index %d were not replayed", b.span.Last(), j.wal.Last())
 	add(len(r.differing) > 0, "the replay and the surviving rows differ for %s", prose.Count(len(r.differing), "key"))
-	add(!r.hasUsers && b.span.HasAuth, "the users and roles are lost, so authentication is off in the snapshot, and writes that etcd had denied may have been applied")
+	add(!r.hasUsers && b.span.HasUsers(), "the users and roles are lost, so authentication is off in the snapshot, and writes that etcd had denied may have been applied")
 	add(r.leases.isUncertain, "the list of leases is lost, so it is not known whether some puts had succeeded")
 	// A client compacts at a revision that it has seen. One that no entry can lead to was a mistake.
 	possible := b.revision + int64(b.span.Count(entries.Writes, b.index, b.span.Last()))
@@ -212,7 +212,7 @@ func (j *job) listNotes(r *result) (notes []string) {
 	if j.wal.HasDamagedEnd || (len(j.wal.Spans) > 0 && j.wal.Last() < j.findApplied()) {
 		notes = append(notes, fmt.Sprintf("the WAL is cut off or unreadable after index %d", j.wal.Last()))
 	}
-	if !r.hasUsers && !r.base.span.HasAuth {
+	if !r.hasUsers && !r.base.span.HasUsers() {
 		notes = append(notes, "any users and roles are lost, and authentication is off in the snapshot; no request in the WAL has used it")
 	}
 	leases := r.readBucket(leaseBucket)

@@ -48,6 +48,9 @@ func (s *Span) Select(kinds Kind, after, last uint64) iter.Seq2[uint64, Entry] {
 	}
 }
 
+// HasUsers reports whether the entries show that there are users or roles, even if authentication is off.
+func (s *Span) HasUsers() bool { return s.HasAuth || s.Count(Auth, 0, s.Last()) > 0 }
+
 // Count returns how many entries Select yields.
 func (s *Span) Count(kinds Kind, after, last uint64) (n int) {
 	for range s.Select(kinds, after, last) {
@@ -69,7 +72,7 @@ func (s *Span) index() {
 		r := e.Decode()
 		e.Kind = r.classify()
 		// A client certificate gives a request a user even without authentication. Adding root raises the revision.
-		s.HasAuth = s.HasAuth || e.Kind == Auth || r.GetHeader().GetAuthRevision() > 1
+		s.HasAuth = s.HasAuth || r.AuthEnable != nil || r.GetHeader().GetAuthRevision() > 1
 		s.HasAlarm = s.HasAlarm || e.Kind == Alarm
 		puts, _ := r.ListWrites()
 		for _, p := range puts {
