@@ -48,6 +48,9 @@ func Run(ctx context.Context, l engine.Look, endpoints []string, o Options) (Rep
 		return Report{}, err
 	}
 	reading.Watch(ctx, diagnose.Judge(reading.Facts).MayTestWrites())
+	if o.TrialTime > 0 {
+		reading.TrySalvages(ctx, diagnose.Judge(reading.Facts).Salvageable)
+	}
 	record(reading.Facts)
 	r := judge(reading.Facts)
 	r.Took = time.Since(r.At)
@@ -77,7 +80,7 @@ func judge(f facts.Facts) Report {
 	slices.SortStableFunc(d.Findings, compareFindings)
 	w := wording.New(d)
 	return Report{
-		Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(),
+		Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
 		Cluster: f.Cluster, Members: f.Members, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
 	}
 }

@@ -20,11 +20,14 @@ type Report struct {
 	Speed    *Speed        // nil without Options.SampleTime, or if the members are not known
 	At       time.Time
 	Took     time.Duration
+
+	maySalvage bool
 }
 
 // HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of a member.
 func (r Report) HasUnfinishedTrial() bool {
-	return slices.ContainsFunc(r.Hosts, func(h HostFacts) bool { return h.all != nil && h.all.Trial.Outcome == datatrial.Unfinished })
+	isUnfinished := func(h HostFacts) bool { return h.all != nil && h.all.Trial.Outcome == datatrial.Unfinished }
+	return r.maySalvage || slices.ContainsFunc(r.Hosts, isUnfinished)
 }
 
 // Finding is one thing that an operator should know, with one cause. Members that have

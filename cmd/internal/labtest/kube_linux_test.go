@@ -44,6 +44,7 @@ var kubeSteps = []kubeStep{
 	{name: "rolling-reboot", run: kube.rebootAll},
 	{name: "repair", run: kube.repairThenKubeadm},
 	{name: "remove-member", run: kube.removeMember},
+	{name: "all-damaged", run: kube.salvageAllDamaged},
 	{name: "all-lost", run: kube.restoreAllLost},
 	{name: "killed-while-parked", run: kube.killWhileParked},
 	{name: "killed-configure/then=resume", run: kube.killConfigure},

@@ -131,6 +131,26 @@ func (k kube) restoreAllLost() {
 	k.awaitServers(1, 2, 3)
 }
 
+// salvageAllDamaged zeroes the meta pages and the root page of each node's database. kubelet then starts etcd in vain.
+func (k kube) salvageAllDamaged() {
+	k.createObject(1, "last")
+	want := k.listObjects(1)
+	for host := 1; host <= 3; host++ {
+		k.shell(host, "systemctl stop kubelet && kill -KILL $(pgrep -x etcd)")
+	}
+	for host := 1; host <= 3; host++ {
+		k.shell(host, `db=/var/lib/etcd/member/snap/db
+			for page in $(od -An -tu8 -j32 -N8 $db) 0 1; do dd if=/dev/zero of=$db bs=4096 seek=$page count=1 conv=notrunc status=none; done
+			systemctl start kubelet`)
+	}
+	screen, _ := k.atTerminal("repair")
+	k.expect(screen, "use the salvaged data")
+	k.recordClusterID()
+	k.expectObjects(want, 1, 2, 3)
+	k.expectWhole(1, 2, 3)
+	k.awaitServers(1, 2, 3)
+}
+
 // recoverQuorum loses two nodes. The third boots, so its kubelet reaches no API server.
 func (k kube) recoverQuorum() {
 	k.createObject(2, "last")

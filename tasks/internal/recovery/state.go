@@ -21,8 +21,8 @@ type State struct {
 	SparesAreGone bool // the inventory has spare hosts, and none of them can get a member
 }
 
-// Machine is a host, a member, or both. The zero value of Host, Process and Data is "not known". A backup counts
-// as a machine that has nothing but a Copy.
+// Machine is a host, a member, or both. The zero value of Host, Process and Data is "not known". The best other source, such
+// as a backup or a salvage, counts as a machine that has nothing but a Copy.
 type Machine struct {
 	Role    Role
 	Member  world.Member // without a member, only its Host is set

@@ -96,7 +96,7 @@ func (v view) restoreQuorum(m *Machine) choice {
 	if m.Role != Backup {
 		return no("a host is not a backup")
 	}
-	return yes("no voter serves, and there is a backup")
+	return yes("no voter serves, and there is a backup or a complete salvage")
 }
 
 // whyNoElection returns why starting the voters cannot bring the quorum back; "" if it can.

@@ -106,7 +106,7 @@ func (r *repairCommand) Check() (check.Report, error) {
 	if err != nil || !report.HasUnfinishedTrial() {
 		return report, err
 	}
-	r.ui.Screen.Show("  testing whether etcd starts on a copy of the data")
+	r.ui.Screen.Show("  testing what a copy of the data is still good for")
 	t.trialTime = longTrialTime
 	return checkOnce(in.Ctx, r.ui, f, t)
 }

@@ -19,11 +19,12 @@ import (
 // Diagnosis is the facts, and all that follows from them.
 type Diagnosis struct {
 	facts.Facts
-	ID        string // of the cluster that the inventory means; "" if nothing shows it
-	Status    Status
-	Level     Level // of the worst finding
-	Tolerance int   // how many voters may fail, whichever they are
-	Findings  []*Finding
+	ID          string // of the cluster that the inventory means; "" if nothing shows it
+	Status      Status
+	Level       Level // of the worst finding
+	Tolerance   int   // how many voters may fail, whichever they are
+	Findings    []*Finding
+	Salvageable []string // see listSalvageable
 }
 
 // Status says whether the cluster answers.
@@ -56,6 +57,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.members = j.listMembers()
 	j.state = j.classify()
 	j.steps = j.state.ListSteps()
+	j.Salvageable = j.listSalvageable()
 
 	j.judgeQuorum()
 	j.judgeHosts()

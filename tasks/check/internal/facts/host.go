@@ -94,6 +94,7 @@ type Host struct {
 	V2            V2
 	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
 	Trial         datatrial.Result   // see NeedsTrial
+	Salvage       *Salvage           `json:",omitempty"` // nil if none was tried
 	Journal       Journal
 	IsMoved       bool     // the data directory has the marker of move-data instead of the data
 	MovedTo       string   // the directory that this marker names; "" if it names none
@@ -265,6 +266,12 @@ func (h *Host) IsRestored() bool { return h.RestoredBy != "" }
 func (h *Host) LacksData() bool {
 	d := h.Data
 	return h.NoData || (d != nil && !d.Exists)
+}
+
+// Salvage is what a salvage of a host's data has given. A complete one is among the sources.
+type Salvage struct {
+	IsPartial bool
+	Failure   string // why there is no result; "" if there is one
 }
 
 // NeedsTrial reports whether only etcd can tell if it starts with the data.

@@ -34,7 +34,7 @@ type Options struct {
 	// SkipData leaves the data of members that are down unread, for which this program is sent to their hosts.
 	SkipData bool
 	// TrialTime is how long a member's etcd may take to start on a copy of incomplete data. Zero allows a few seconds,
-	// and only little data: see Report.HasUnfinishedTrial.
+	// and only little data. It also limits the salvage of damaged data, which zero leaves out. See Report.HasUnfinishedTrial.
 	TrialTime time.Duration
 	// SampleTime is how long to measure why the cluster is slow. The report then has only faults and findings about speed.
 	// With zero, the check measures briefly, and only if it has a reason.

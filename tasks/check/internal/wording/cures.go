@@ -138,6 +138,8 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 			"etcd is then started automatically." + w.describeManagedRecovery()
 	case diagnose.StartAndAddHosts:
 		return "Start " + prose.List(lists.Map(c.Members, w.LabelOf)) + " again. Add the hosts to the inventory, so that the check reads them too."
+	case diagnose.RecoverFromBestData, diagnose.RestoreFromElsewhere, diagnose.ChooseV2OrV3:
+		return cures[c.Kind] + w.describeSalvages()
 	case diagnose.RecoverWithManager:
 		return "Too few members have their data for a quorum." + w.describeManagedRecovery()
 	case diagnose.Defragment:

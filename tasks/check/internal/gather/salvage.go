@@ -1,0 +1,71 @@
+package gather
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+	"github.com/etcdplay/etcdplay/tasks/salvage"
+)
+
+// TrySalvages salvages the data of these hosts, the longest WAL first, and adds the complete results to the sources. Only
+// that shows how far damaged data reaches. The snapshots are not kept, since a plan has to make its own.
+func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
+	limit := g.options.TrialTime
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)-2*trialCleanup)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	f := &g.Facts
+	var best, others []sources.Source // with an intact base, and with a damaged one
+	var covered uint64                // the last write that no other host's salvage would be preferred for
+	for _, name := range hosts {
+		h := f.Host(name)
+		h.Salvage = &facts.Salvage{}
+		if covered > 0 && h.Data.LastWrite <= covered {
+			continue
+		}
+		r, err := g.salvage(ctx, h)
+		switch {
+		case err != nil:
+			h.Salvage.Failure = err.Error()
+		case !r.Complete:
+			h.Salvage.IsPartial = true
+		case r.BaseKind == "database" && len(f.Sources.Sources) > 0: // another host's WAL may reach back to a backup
+			others = append(others, describeSalvage(name, r, f.Now))
+		default:
+			best = append(best, describeSalvage(name, r, f.Now))
+			covered = h.Data.LastWrite
+		}
+	}
+	f.Sources.Sources = slices.Concat(f.Sources.Sources, best, others)
+}
+
+func (g *Reading) salvage(ctx context.Context, h *facts.Host) (r salvage.Report, err error) {
+	if !filepath.IsAbs(g.look.StateDir) {
+		return r, errors.New("this command has no state directory to work in")
+	}
+	parent := filepath.Join(g.look.StateDir, "fetched") // where a later run removes what a crash has left
+	if err := os.MkdirAll(parent, 0o700); err != nil {
+		return r, err
+	}
+	dir, err := os.MkdirTemp(parent, "reading-")
+	if err != nil {
+		return r, err
+	}
+	defer os.RemoveAll(dir)
+	return salvage.Run(ctx, g.look, salvage.Options{Host: h.Name, Dir: h.DataDir, To: filepath.Join(dir, "salvaged.db")})
+}
+
+func describeSalvage(host string, r salvage.Report, now time.Time) sources.Source {
+	return sources.Source{
+		Kind: sources.Salvage, Name: host, Title: "the salvaged data of " + host, ClusterID: r.ClusterID, MemberID: r.MemberID,
+		Begin: now, End: now, Revision: r.Revision, Playbook: "restore-v3", Vars: []string{"salvage=" + host},
+	}
+}
