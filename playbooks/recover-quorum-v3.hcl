@@ -21,6 +21,9 @@ locals {
   logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
   clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that authenticate with a password must be restarted afterwards." : ""
 
+  named_survivor  = var.survivor == null ? "" : var.survivor.name
+  lacks_revisions = "the database lacks revisions, so salvage it with restore-v3, or name it as survivor to keep what is left"
+
   cluster_problems = length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
 }
 
@@ -76,7 +79,7 @@ phase "choose" {
     host           = var.survivor == null ? null : var.survivor.name
     even_if_behind = var.even_if_behind
     databases = { for name, d in task.left : name => {
-      whole      = d.whole
+      whole      = d.whole && (d.lacks_revisions != true || name == local.named_survivor)
       revision   = d.revision
       applied    = d.applied
       keys_hash  = d.keys_hash
@@ -85,7 +88,7 @@ phase "choose" {
     remains = [for name, d in task.left : {
       host     = name
       readable = d.log_readable && !d.locked && d.exists
-      problem  = d.problem
+      problem  = d.lacks_revisions == true && name != local.named_survivor ? local.lacks_revisions : d.problem
       term     = d.term
       index    = d.index
       removed  = d.removed

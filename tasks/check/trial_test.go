@@ -30,7 +30,8 @@ func TestMissingDatabase(t *testing.T) {
 		if got := firstRemedy(f).Playbook; got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		if got := judge(f.Facts).HasUnfinishedTrial(); got != (c.trial == datatrial.Unfinished) {
+		maySalvage := c.want == "restore-v3"
+		if got := judge(f.Facts).HasUnfinishedTrial(); got != (c.trial == datatrial.Unfinished || maySalvage) {
 			t.Errorf("%s: HasUnfinishedTrial is %t", name, got)
 		}
 	}

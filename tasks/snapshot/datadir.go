@@ -73,34 +73,35 @@ type dataDirArgs struct {
 }
 
 type dataDirResults struct {
-	Exists       bool     `play:"exists" doc:"Whether the directory has a member's data."`
-	Locked       bool     `play:"locked" doc:"Whether an etcd is running with this directory. The contents of the database are then unknown."`
-	Problem      string   `play:"problem" doc:"Why the data is incomplete or damaged; empty if it is good, or if there is none."`
-	LogReadable  bool     `play:"log_readable" doc:"Whether the WAL could be read."`
-	MemberID     string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
-	ClusterID    string   `play:"cluster_id" doc:"The ID of the cluster, hex; empty if unknown."`
-	Term         uint64   `play:"term" doc:"The raft term of the last entry in the WAL."`
-	Index        uint64   `play:"index" doc:"The index of that entry."`
-	Commit       uint64   `play:"commit" doc:"The highest index that the member knew to be committed by a quorum."`
-	Applied      uint64   `play:"applied" doc:"The last raft index that the database includes; 0 if it was not read."`
-	SnapIndex    uint64   `play:"snap_index" doc:"The index of the newest raft snapshot."`
-	Revision     int64    `play:"revision" doc:"The last revision in the database; 0 if it was not read."`
-	Ahead        int64    `play:"ahead" doc:"How many writes the WAL is ahead of the database, at most; -1 if one of them was not read."`
-	Size         int64    `play:"size" doc:"The size of the database in bytes."`
-	Version      string   `play:"version" doc:"The cluster version in the database, such as 3.6.0."`
-	Mount        bool     `play:"mount" doc:"Whether the directory is a mount point, which cannot be renamed. The directory member in it can be."`
-	Immovable    string   `play:"immovable" doc:"Why the data or the WAL cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
-	FreeBytes    uint64   `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes; for a mount point or a symbolic link, on that of the data."`
-	Learner      bool     `play:"learner" doc:"Whether the member was a learner."`
-	Removed      bool     `play:"removed" doc:"Whether the member knows that it was removed from its cluster."`
-	Whole        bool     `play:"whole" doc:"Whether the database was read and can be restored, whatever the state of the WAL."`
-	KeysHash     string   `play:"keys_hash" doc:"A hash of the current keys and their values; empty if they were not read. Members with the same revision have the same hash."`
-	LastWrite    uint64   `play:"last_write" doc:"The index of the last entry in the WAL that may have raised the revision."`
-	MemberIDs    []string `play:"member_ids" doc:"The IDs of all current and former members that the data names, hex."`
-	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled in the database; false if it was not read."`
-	RestoredFrom string   `play:"restored_from" doc:"The checksum of the snapshot from which etcdplay has restored this data; empty if there is none."`
-	RaisedBy     int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
-	RaisedTo     int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
+	Exists         bool     `play:"exists" doc:"Whether the directory has a member's data."`
+	Locked         bool     `play:"locked" doc:"Whether an etcd is running with this directory. The contents of the database are then unknown."`
+	Problem        string   `play:"problem" doc:"Why the data is incomplete or damaged; empty if it is good, or if there is none."`
+	LogReadable    bool     `play:"log_readable" doc:"Whether the WAL could be read."`
+	MemberID       string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
+	ClusterID      string   `play:"cluster_id" doc:"The ID of the cluster, hex; empty if unknown."`
+	Term           uint64   `play:"term" doc:"The raft term of the last entry in the WAL."`
+	Index          uint64   `play:"index" doc:"The index of that entry."`
+	Commit         uint64   `play:"commit" doc:"The highest index that the member knew to be committed by a quorum."`
+	Applied        uint64   `play:"applied" doc:"The last raft index that the database includes; 0 if it was not read."`
+	SnapIndex      uint64   `play:"snap_index" doc:"The index of the newest raft snapshot."`
+	Revision       int64    `play:"revision" doc:"The last revision in the database; 0 if it was not read."`
+	Ahead          int64    `play:"ahead" doc:"How many writes the WAL is ahead of the database, at most; -1 if one of them was not read."`
+	Size           int64    `play:"size" doc:"The size of the database in bytes."`
+	Version        string   `play:"version" doc:"The cluster version in the database, such as 3.6.0."`
+	Mount          bool     `play:"mount" doc:"Whether the directory is a mount point, which cannot be renamed. The directory member in it can be."`
+	Immovable      string   `play:"immovable" doc:"Why the data or the WAL cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
+	FreeBytes      uint64   `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes; for a mount point or a symbolic link, on that of the data."`
+	Learner        bool     `play:"learner" doc:"Whether the member was a learner."`
+	Removed        bool     `play:"removed" doc:"Whether the member knows that it was removed from its cluster."`
+	Whole          bool     `play:"whole" doc:"Whether the database was read and can be restored, whatever the state of the WAL."`
+	LacksRevisions bool     `play:"lacks_revisions" doc:"Whether that database lacks revisions above its compaction, and so has probably lost keys."`
+	KeysHash       string   `play:"keys_hash" doc:"A hash of the current keys and their values; empty if they were not read. Members with the same revision have the same hash."`
+	LastWrite      uint64   `play:"last_write" doc:"The index of the last entry in the WAL that may have raised the revision."`
+	MemberIDs      []string `play:"member_ids" doc:"The IDs of all current and former members that the data names, hex."`
+	AuthEnabled    bool     `play:"auth_enabled" doc:"Whether authentication is enabled in the database; false if it was not read."`
+	RestoredFrom   string   `play:"restored_from" doc:"The checksum of the snapshot from which etcdplay has restored this data; empty if there is none."`
+	RaisedBy       int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
+	RaisedTo       int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
 }
 
 func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadir.Observation, err error) {
@@ -171,7 +172,7 @@ func reportDataDir(_ dataDirArgs, h datadir.Observation) dataDirResults {
 	}
 	return dataDirResults{
 		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo,
-		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth,
+		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth, LacksRevisions: h.Missing.Count > 0,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,
 		Term: h.Term, Index: h.Index, Commit: h.Commit, Applied: h.Applied, SnapIndex: h.Snap, Revision: h.Revision, Ahead: h.Ahead,
 		Size: h.Size, Version: h.Version, Learner: h.Learner, Removed: h.Removed, Mount: h.Mount, Immovable: h.Immovable, FreeBytes: h.Free,

@@ -1,6 +1,6 @@
 # Whether another source has writes that the snapshot lacks. The headline says so.
 locals {
-  surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
+  surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.whole && d.lacks_revisions != true]...)
   compared  = etcd::loss(local.counted_data, task.before, cluster.members[*].name, local.saves ? null : local.offered)
   remarks   = join("", [for text in task.other_sources.remarks : "; ${text}"])
 }

@@ -14,10 +14,10 @@ locals {
   # snapshot may be HOST:/PATH or at:MOMENT. etcdplay has already made a relative path or time absolute.
   source_text     = coalesce(var.snapshot, "/")
   names_host_file = !startswith(local.source_text, "/") && strcontains(local.source_text, ":/")
-  names_moment    = startswith(local.source_text, "at:") && !local.names_host_file
+  names_moment    = !var.snapshot_from_data_dir && startswith(local.source_text, "at:") && !local.names_host_file
   named_host      = join("", [for name, h in host : name if startswith(local.source_text, "${name}:/")])
   path_on_host    = trimprefix(local.source_text, "${local.named_host}:")
-  snapshot_host   = local.named_host == "" ? var.snapshot_on : host[local.named_host]
+  snapshot_host   = var.snapshot_on != null || local.named_host == "" ? var.snapshot_on : host[local.named_host]
   wanted_moment   = local.names_moment ? trimprefix(local.source_text, "at:") : var.at
 
   # A sandbox has no backups, so rehearse builds the snapshot of the moment first, and passes its path as at.
@@ -56,15 +56,19 @@ locals {
   kubernetes = coalesce(local.offered.kubernetes, task.save.kubernetes)
 }
 
+# A caller may know the snapshot only during the run. So both conditions repeat their when, or the plan would refuse.
 task "assert" "one_source" {
-  when          = local.wanted_moment != null
-  condition     = (var.snapshot == null || var.at == null) && local.snapshot_host == null && !var.snapshot_from_data_dir
+  when = local.wanted_moment != null
+  condition = (
+    local.wanted_moment == null
+    || ((var.snapshot == null || var.at == null) && local.snapshot_host == null && !var.snapshot_from_data_dir)
+  )
   error_message = "at builds its own snapshot from the continuous backup. Leave out snapshot, snapshot_on and snapshot_from_data_dir, or leave out at."
 }
 
 task "assert" "one_snapshot_host" {
   when          = local.names_host_file
-  condition     = local.named_host != "" && var.snapshot_on == null
+  condition     = !local.names_host_file || (local.named_host != "" && var.snapshot_on == null)
   error_message = var.snapshot_on == null ? "The inventory has no host for ${local.source_text}. Write snapshot=HOST:/PATH with the name of a host block." : "snapshot names its host already. Leave out snapshot_on."
 }
 

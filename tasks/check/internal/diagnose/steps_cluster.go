@@ -72,8 +72,7 @@ func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 		vars = append(vars, "even_if_other=true")
 	}
 	hasRival := len(j.steps.Select(nil, recovery.Recover)) > 1
-	hasIncomplete := j.anyHost(func(h *facts.Host) bool { return h.Data != nil && h.Data.Missing.Count > 0 })
-	if s.Action == recovery.Recover && (len(foreign) > 0 || hasRival || hasIncomplete) {
+	if s.Action == recovery.Recover && (len(foreign) > 0 || hasRival) {
 		vars = append(vars, "survivor="+s.On[0].Member.Host)
 	}
 	return vars

@@ -33,6 +33,10 @@ func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 		return say("Backups could not be read: "+prose.OneLine(p.Why)+".",
 			"Make the backup destination available, or correct its backup block in the inventory. Then list the backups.", w.etcdplay("backups")...)
 	case diagnose.BackupSmall:
+		if p.Backup.MissingRevisions > 0 {
+			return say("The newest "+p.Backup.SizeWarning()+".",
+				"Check the data of all members, and take a new backup after the repair. The good backups are kept.", w.etcdplay("check", "--hash")...)
+		}
 		return say("The newest "+p.Backup.SizeWarning()+".",
 			"If the keys were deleted by mistake, the playbook restore-keys brings them back; the larger backup is kept. "+
 				"Otherwise no action is needed: the warning clears after a week in which the cluster has keys.", w.etcdplay("backups")...)
