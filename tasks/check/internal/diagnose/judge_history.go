@@ -2,10 +2,11 @@ package diagnose
 
 import (
 	"cmp"
+	"slices"
+
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
-	"slices"
 )
 
 // A cluster can serve and have lost writes: a majority of its members has started on old copies of
