@@ -4,7 +4,7 @@ playbook "backup" {
   description = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the backup destinations that the inventory names. Old backups are removed."
 }
 
-headline { text = "store a verified snapshot in ${join(", ", local.places[*].name)}" }
+headline { text = "store a verified snapshot in ${join(", ", local.places[*].name)}${local.accepting}" }
 
 variable "node" {
   type        = host
@@ -25,6 +25,8 @@ variable "accept_loss" {
 }
 
 locals {
+  accepting = var.accept_loss == null ? "" : "; accept any loss of writes up to ${coalesce(var.accept_loss, "-")}"
+
   # The destinations that ask for the Kubernetes files and got none, and why the hosts provided none.
   files_problems = { for name, r in task.store : name => coalesce(r.files_problem, "") if r.status == "ok" }
   lack_files     = [for name, why in local.files_problems : name if why != "" && !task.store[name].has_files]

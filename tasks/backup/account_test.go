@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -133,5 +134,14 @@ func TestBackupThatLacksRevisions(t *testing.T) {
 	c, err := choose(p.Backups, latest, wanted{now: minute(1000)})
 	if err != nil || c.copies[0].Name != "b10" || len(c.doubts) == 0 || p.list().Choose("a").Name != "b10" {
 		t.Errorf("got %+v, %v, want the good backup, with a warning", c, err)
+	}
+}
+
+func TestMomentOfALostHistoryIsPinnedByTime(t *testing.T) {
+	for cause, want := range map[segment.Cause]string{segment.Compacted: "100", segment.LostWrites: minute(20).Format(time.RFC3339)} {
+		h := holdings{ranges: NewAccount([]Contents{newPast().record("a", cause, 30, 40, 1, 200).Contents}, minute(50)).ranges}
+		if got := h.pinMoment(route{chain: h.ranges[0].Chain}, 100); got != want {
+			t.Errorf("after %s: got %s, want %s", cause, got, want)
+		}
 	}
 }

@@ -325,6 +325,7 @@ type FetchedSource struct {
 	// Mismatch is the note for a moment whose keys do not have the recorded hash; else "". Such keys must not be written
 	// to a cluster without the operator's confirmation.
 	Mismatch string
+	At       string // the value of at that chooses the same moment again
 }
 
 // FetchSource is FetchSnapshot with the snapshot below dir. l.StateDir is then only searched for segments that wait.
@@ -337,7 +338,7 @@ func FetchSource(ctx context.Context, l engine.Look, name, dir string) (FetchedS
 	s := FetchedSource{Path: f.Path, Backup: f.asSnapshot(), Notes: slices.Concat(f.Doubts, f.Notes)}
 	if f.Built != nil {
 		s.Notes = append(s.Notes, "built from backup "+f.Name+"; "+f.Built.describeProof())
-		s.Mismatch = f.Built.Mismatch
+		s.Mismatch, s.At = f.Built.Mismatch, f.Built.At
 	}
 	return s, err
 }

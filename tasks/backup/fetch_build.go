@@ -35,6 +35,8 @@ type built struct {
 	UnknownLeases int   `json:"unknown_leases"`
 	// Mismatch is the warning for keys that do not have a recorded hash. It is among the doubts too.
 	Mismatch string `json:"mismatch,omitempty"`
+	// At is the value of at that chooses this moment again.
+	At string `json:"at,omitempty"`
 }
 
 // fetchMoment returns the snapshot that the argument at asks for.
@@ -257,6 +259,7 @@ func (s fetchSources) fetchRecords(ctx context.Context, way route, f *fetched, p
 		f.Doubts = append(f.Doubts, doubt)
 	}
 	f.Built = &built{Chain: way.chain, LastPart: r.lastPart, Revision: c.found.revision, Time: c.found.time}
+	f.Built.At = s.pinMoment(way, c.found.revision)
 	return c.ends, nil
 }
 

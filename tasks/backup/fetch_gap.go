@@ -91,6 +91,22 @@ func (h holdings) offer(e edge) string {
 	return fmt.Sprintf("%s: pass %s", e.moment, h.spell(e.revision))
 }
 
+// pinMoment returns the value of at for the end of a route. That is its time if another history has, or may get, its revision.
+func (h holdings) pinMoment(way route, revision int64) string {
+	at, hasOtherHistory := way.goal.time, false
+	for _, r := range h.ranges {
+		beginsAnew := r.Cause == segment.LostWrites || r.Cause == segment.OtherHistory
+		hasOtherHistory = hasOtherHistory || beginsAnew || r.ClusterID != way.chain.ClusterID
+		if at.IsZero() && r.Chain == way.chain && r.Last == revision {
+			at = r.Until
+		}
+	}
+	if hasOtherHistory && !at.IsZero() {
+		return at.UTC().Format(time.RFC3339Nano)
+	}
+	return fmt.Sprint(revision)
+}
+
 // explainGap says why no range covers a moment.
 func (h holdings) explainGap(m moment) string {
 	i := slices.IndexFunc(h.ranges, func(r segment.Range) bool {

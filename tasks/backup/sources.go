@@ -41,12 +41,14 @@ type sourcesArgs struct {
 }
 
 type sourcesResults struct {
-	Remarks []string `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the source lacks."`
+	Remarks     []string `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the source lacks."`
+	CrossesLoss bool     `play:"crosses_loss" doc:"Whether the cluster has lost its data since the source, so that their revisions cannot be compared."`
 }
 
 type sourcesState struct {
-	Remarks []string `json:"remarks,omitempty"`
-	Unread  []string `json:"unread,omitempty"` // why destinations were not compared
+	Remarks     []string `json:"remarks,omitempty"`
+	Unread      []string `json:"unread,omitempty"` // why destinations were not compared
+	CrossesLoss bool     `json:"crosses_loss,omitempty"`
 }
 
 // sourcesTimeout is short, because a restore from a file must not wait for a destination that is lost too.
@@ -75,6 +77,7 @@ func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (s source
 		all = account.Compare(asking, l, Sighting{ClusterID: a.ClusterID, Revision: members.Revision, Time: members.End})
 	}
 	s.Remarks = a.listRemarks(all, members)
+	s.CrossesLoss = crossesLoss(all, a.describeChosen(all, members), members)
 	return s, nil
 }
 
@@ -108,9 +111,12 @@ func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (rema
 	if !a.Serves && a.Surviving > 0 {
 		all.Sources = append([]sources.Source{members}, all.Sources...)
 	}
-	loss := all.FindLoss(a.ClusterID)
-	if loss != nil && members.Revision > 0 && all.HistoryOf(chosen) != all.HistoryOf(members) {
-		remarks = append(remarks, "this discards what the cluster has written since its data loss: "+loss.DescribeWrites(members.Revision))
+	if crossesLoss(all, chosen, members) {
+		count := all.FindLoss(a.ClusterID).DescribeWrites(members.Revision)
+		remarks = append(remarks, "this discards what the cluster has written since its data loss: "+count)
+	}
+	if chosen.LacksRevisions {
+		remarks = append(remarks, "the backup lacks revisions, so keys are probably missing too")
 	}
 	if chosen.LacksV2Keys > 0 && members.Revision == 0 { // else the members' v2 keys are counted, and confirmed
 		remarks = append(remarks, fmt.Sprintf("the backup lacks the %s that the cluster had", prose.Count(chosen.LacksV2Keys, "v2 key")))
@@ -124,6 +130,13 @@ func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (rema
 		return remarks
 	}
 	return append(remarks, describeGain(*gain)+", which you can restore with "+advice.Inline(a.spellCommand(all, gain.Source)...))
+}
+
+// crossesLoss reports whether the members have writes of a later history than the chosen source. A file does not say of
+// which history it is.
+func crossesLoss(all sources.List, chosen, members sources.Source) bool {
+	isOfOtherHistory := chosen.Kind != sources.File && all.HistoryOf(chosen) != all.HistoryOf(members)
+	return isOfOtherHistory && members.Revision > 0 && all.FindLoss(members.ClusterID) != nil
 }
 
 func describeGain(g sources.Gain) string {
@@ -169,7 +182,7 @@ func (a *Account) DescribeGain(b Backup) (clause string, command []string) {
 }
 
 func reportSources(_ sourcesArgs, s sourcesState) sourcesResults {
-	return sourcesResults{Remarks: append([]string{}, s.Remarks...)}
+	return sourcesResults{Remarks: append([]string{}, s.Remarks...), CrossesLoss: s.CrossesLoss}
 }
 
 func planSources(_ engine.Planning, a sourcesArgs, s sourcesState) (engine.Planned, sourcesResults) {

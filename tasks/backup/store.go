@@ -200,7 +200,7 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 		}
 	}
 	if a.AcceptLoss != "" {
-		text := "the loss of writes up to " + a.AcceptLoss + ", so check stops reporting it, and retention may delete the backups that have them"
+		text := "any loss of writes up to " + a.AcceptLoss + ". check stops reporting such a loss, and retention may delete the backups from before it"
 		planned.Details = append(planned.Details, engine.Detail{Name: "accepts", Value: text})
 	}
 	if place.KubernetesFiles || p.Unknown["place"] {

@@ -60,3 +60,21 @@ func TestNoStartOnMissingRevisions(t *testing.T) {
 		t.Errorf("got %+v, want nothing before a salvage", remedy)
 	}
 }
+
+func TestBackupThatLacksRevisionsIsNotChosen(t *testing.T) {
+	f := healthy(1)
+	damage(f.cutPower()[0])
+	f.addBackup(30)
+	earlier := f.Backups[0].Backups[0]
+	f.Backups[0].Backups[0].MissingRevisions = 20
+	f.listSources()
+	if got := firstRemedy(f); got.Playbook != "" {
+		t.Errorf("got %+v, want no automatic remedy", got)
+	}
+	earlier.Name, earlier.ClusterID = "before-restore", "c0"
+	f.Backups[0].Backups = append(f.Backups[0].Backups, earlier)
+	f.listSources()
+	if got := strings.Join(firstRemedy(f).Vars, " "); got != "snapshot=before-restore" {
+		t.Errorf("got %q, want the sound backup", got)
+	}
+}

@@ -43,7 +43,10 @@ func emptyDisks(c *cluster) {
 	if !strings.Contains(strings.Join(strings.Fields(plan), " "), "has writes that the cluster has lost") {
 		c.t.Errorf("the plan for the emptied data does not name the recording:\n%s", plan)
 	}
-	c.t.Log(c.etcdplay("repair", "--yes", "--confirm", "replace the living cluster", "--confirm", fmt.Sprint("use revision ", reached)))
+	repaired := c.etcdplay("repair", "--yes", "--confirm", "replace the living cluster", "--confirm", fmt.Sprint("use revision ", reached))
+	if regexp.MustCompile(`lost_revisions += \d`).MatchString(repaired) {
+		c.t.Errorf("revisions of two histories were subtracted:\n%s", repaired)
+	}
 	if out := c.etcdplay("keys", "get", "/late"); !strings.Contains(out, "only recorded") {
 		c.t.Errorf("after the repair: %s", out)
 	}

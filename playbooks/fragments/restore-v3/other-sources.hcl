@@ -3,6 +3,10 @@ locals {
   surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.whole && d.lacks_revisions != true]...)
   compared  = etcd::loss(local.counted_data, task.before, cluster.members[*].name, local.saves ? null : local.offered)
   remarks   = join("", [for text in task.other_sources.remarks : "; ${text}"])
+
+  # Revisions from before and after a data loss cannot be subtracted.
+  crosses_loss = task.other_sources.crosses_loss
+  discarding   = !local.crosses_loss ? "" : "So is everything that the cluster has written since its data loss, whatever its revision."
 }
 
 task "etcd_sources" "other_sources" {

@@ -4,7 +4,7 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.loss.counted ? local.final_loss.revisions : null
+  value       = local.loss.counted && !local.crosses_loss ? local.final_loss.revisions : null
   description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
 }
 

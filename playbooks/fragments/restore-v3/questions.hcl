@@ -1,8 +1,13 @@
 # What is lost, and what else the operator has to know. local.left is the part that needs no snapshot.
 locals {
   left     = etcd::loss(task.data, task.before, cluster.members[*].name, null)
-  loss     = etcd::loss(local.counted_data, task.before, cluster.members[*].name, merge(local.offered, { revision = local.revision }))
-  sure     = local.salvages_all ? local.salvage_answer : task.before.quorum || local.counted_highest == 0 ? local.left.answer : local.loss.answer
+  restores = merge(local.offered, { revision = local.revision })
+  loss     = etcd::loss(local.counted_data, task.before, cluster.members[*].name, local.restores)
+  sure = (
+    local.salvages_all ? local.salvage_answer :
+    task.before.quorum || local.counted_highest == 0 ? local.left.answer :
+    local.loss.answer
+  )
   old_id   = task.before.cluster_id != "" ? task.before.cluster_id : local.left.cluster_id
   own_data = { for name, d in task.data : name => d if !contains(task.before.other, name) }
   space    = etcd::quota(local.size, local.restored[*].name, task.settings, cluster.settings).message
@@ -32,7 +37,7 @@ locals {
 
   lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
   warnings = compact([
-    local.test_note, local.advice, local.space, local.clients, local.open, trimspace(local.login),
+    local.discarding, local.test_note, local.advice, local.space, local.clients, local.open, trimspace(local.login),
     "etcd will be stopped on ${join(", ", local.reachable[*].name)}.", local.plain, local.lost_hosts_warning,
   ])
 }

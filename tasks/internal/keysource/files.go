@@ -3,6 +3,7 @@ package keysource
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func (s *Source) openBackup(ctx context.Context) error {
 	s.Notes, s.Mismatch = fetched.Notes, fetched.Mismatch
 	title := fmt.Sprintf("backup %s, taken %s", b.Name, b.Taken.UTC().Format(time.RFC3339))
 	if s.Name.Kind == Recorded {
-		s.Name.Text = SpellMoment(fmt.Sprint(b.Revision))
+		s.Name.Text = SpellMoment(cmp.Or(fetched.At, fmt.Sprint(b.Revision)))
 		title = "the continuous backup, recorded " + b.Taken.UTC().Format(time.RFC3339)
 	}
 	f, err := os.Open(fetched.Path)

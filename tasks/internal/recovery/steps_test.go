@@ -19,7 +19,7 @@ func TestReasons(t *testing.T) {
 		{"stopped/damaged/damaged", 0, Recover, "no: the host has no readable database of this cluster"},
 		{"serves/serves/damaged", 30, Restore, "no: the backup is not known to be newer than the live cluster"},
 		{"serves/serves/serves", 60, Restore, "the backup has writes that the cluster and all readable databases lack"},
-		{"stopped/damaged/damaged", 30, Restore, "no voter serves, and there is a backup | but: a member's database is newer than the backup"},
+		{"stopped/damaged/damaged", 30, Restore, "no voter serves, and there is a backup or a complete salvage | but: a member's database is newer than the backup"},
 	} {
 		s, _ := newState(pickConditions(strings.Split(c.hosts, "/")...), c.backup, "3.7.3")
 		m := s.Machines[len(s.Machines)-1]

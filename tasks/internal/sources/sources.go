@@ -85,9 +85,9 @@ func (l List) Within(h History) List {
 }
 
 // Choose returns the source with which the cluster with this ID loses least; nil if there is none. After a loss that
-// nobody has accepted, that is the end of the lost history. If the ID has no source, it is one of another ID.
+// nobody has accepted, that is the end of the lost history. If the ID has no sound source, it is one of another ID.
 func (l List) Choose(id string) *Source {
-	own := l.Filter(func(s Source) bool { return s.MayBeOf(id) })
+	own := l.preferSound().Filter(func(s Source) bool { return s.MayBeOf(id) })
 	end := cmp.Or(own.FindEnd(), l.FindEnd())
 	if end == nil {
 		return nil
@@ -102,9 +102,7 @@ func (l List) FindEnd() *Source {
 	if len(l.Sources) == 0 {
 		return nil
 	}
-	if sound := l.Filter(func(s Source) bool { return !s.LacksRevisions }); len(sound.Sources) > 0 {
-		l = sound
-	}
+	l = l.preferSound()
 	newest := l.Sources[0]
 	if backups := lists.Filter(l.Sources, func(s Source) bool { return s.Kind == Backup }); len(backups) > 0 {
 		newest = slices.MaxFunc(backups, func(a, b Source) int { return a.End.Compare(b.End) })
@@ -116,6 +114,14 @@ func (l List) FindEnd() *Source {
 		}
 	}
 	return &end
+}
+
+func (l List) preferSound() List {
+	sound := l.Filter(func(s Source) bool { return !s.LacksRevisions })
+	if len(sound.Sources) == 0 {
+		return l
+	}
+	return sound
 }
 
 // Gain is what a restore would keep with another source than the chosen one.
@@ -148,7 +154,8 @@ func (l List) FindGain(id string, chosen Source) *Gain {
 // Spell returns the variables with which the source's playbook restores it. It says latest only if that is unambiguous.
 func (l List) Spell(s Source) []string {
 	vars := slices.Clone(s.Vars)
-	if s.Latest != "" && l.PresentHistory(s.ClusterID).Breaks == 0 {
+	hasDamaged := slices.ContainsFunc(l.Sources, func(s Source) bool { return s.LacksRevisions })
+	if s.Latest != "" && l.PresentHistory(s.ClusterID).Breaks == 0 && !hasDamaged {
 		vars = []string{s.Latest}
 	}
 	return vars

@@ -38,7 +38,8 @@ func (j *judge) judgeBackups() {
 	if small != nil {
 		j.add(Warning, "backup-small", wholeCluster, BackupSmall{small})
 	}
-	if len(old.Overdue) > 0 || len(old.Empty) > 0 || len(old.Foreign) > 0 {
+	needsBackup := len(old.Overdue) > 0 || len(old.Empty) > 0 || len(old.Foreign) > 0
+	if needsBackup && !j.servesDamage() { // else etcd has to be stopped, and a backup would lack keys
 		j.add(Warning, "backup-old", wholeCluster, old).show(j.newRemedy(LosesNothing, "backup"))
 	}
 	j.judgeRecording()

@@ -33,6 +33,10 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		}
 		r.Condition = findCondition(s)
 		r.Manual = s.Doubt != recovery.Shown
+		if r.Source != nil && r.Source.LacksRevisions { // it is no better than a partial salvage
+			r.Manual = true
+			f.require(cmp.Or(f.Need, NeedData), f.Hosts...)
+		}
 		r.Waits = s.Refusal.ID != ""
 		r.Refusal = s.Refusal
 		r.LostRevisions = max(s.Loss, 0)

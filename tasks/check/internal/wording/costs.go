@@ -76,7 +76,8 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 	case diagnose.SetsUninspectedDataAside:
 		return "The data on " + r.Host + " is set aside."
 	case diagnose.LosesWritesSinceBackup:
-		return fmt.Sprintf("You lose all writes that are not in %s, which has revision %d.", r.Source.Title, r.Source.Revision) + typed
+		return fmt.Sprintf("You lose all writes that are not in %s, which has revision %d.", r.Source.Title, r.Source.Revision) +
+			when(r.Source.LacksRevisions, " That backup lacks revisions, so older keys are probably missing too.") + typed
 	case diagnose.LosesWritesSinceRollback:
 		revision, _ := w.Progress()
 		loss := cmp.Or(w.Sources.FindLoss(w.ID), &sources.Break{Revision: revision, FoundRevision: revision})
