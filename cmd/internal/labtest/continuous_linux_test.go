@@ -65,8 +65,9 @@ func TestLabContinuous(t *testing.T) {
 	s.awaitOneRange()
 
 	t.Log("a recorder that cannot store fails the command")
-	s.shell(recorderHost, "systemctl stop "+recorderUnit+" && mount -t tmpfs -o ro full /srv/backups/lab/segments")
+	s.shell(recorderHost, "systemctl stop "+recorderUnit)
 	s.expectRecorder("stopped")
+	s.shell(recorderHost, "mount -t tmpfs -o ro full /srv/backups/lab/segments")
 	s.says(strings.Join(strings.Fields(schedule(1)), " "), "has not stored a segment", "read-only file system")
 	s.shell(recorderHost, "systemctl stop "+recorderUnit+" && umount /srv/backups/lab/segments")
 	schedule(0)
