@@ -83,7 +83,15 @@ var layers = []layer{
 	{path: "tasks/clients", ours: append([]string{"tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/flags", ours: append([]string{"tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/staticpod", ours: []string{"tasks/internal", "engine", "engine/conn", "engine/world"}, others: []string{"sigs.k8s.io/yaml"}},
-	{path: "tasks/etcdunit", ours: []string{"tasks/internal", "tasks/internal/compose", "tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"go.etcd.io/etcd/client/pkg/v3/types", "mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},
+	{path: inUnit + "source"},
+	{path: inUnit + "cmdline", ours: []string{"engine/etcdflags"}},
+	{path: inUnit + "spelling", ours: []string{inUnit + "cmdline", "engine/etcdflags"}, others: []string{"go.etcd.io/etcd/client/pkg/v3/types"}},
+	{path: inUnit + "textedit", ours: []string{inUnit + "cmdline", inUnit + "spelling", "engine/etcdflags"}, others: []string{"sigs.k8s.io/yaml"}},
+	{path: inUnit + "overlay", ours: []string{"engine/conn"}},
+	{path: inUnit + "script", ours: []string{inUnit + "cmdline", inUnit + "source", "engine/conn"}, others: []string{"mvdan.cc/sh/v3"}},
+	{path: inUnit + "dockerrun", ours: []string{inUnit + "cmdline", inUnit + "source", "engine/conn", "tasks/internal"}},
+	{path: inUnit + "unitfiles", ours: []string{inUnit + "cmdline", inUnit + "source", "engine", "engine/conn"}},
+	{path: "tasks/etcdunit", ours: []string{inUnit, "tasks/internal", "tasks/internal/compose", "tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/certs", ours: append([]string{"tasks/clientcert", "tasks/etcdunit", "tasks/onhost"}, tasksMay...)},
 	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
 	{path: "tasks/etcd/memberlist", ours: tasksMay, others: taskLibraries},
@@ -166,6 +174,9 @@ var layers = []layer{
 
 // inCheck is the folder of the packages behind tasks/check.
 const inCheck = "tasks/check/internal/"
+
+// inUnit is the directory of the packages behind tasks/etcdunit.
+const inUnit = "tasks/etcdunit/internal/"
 
 // inner is the folder of the program's internal packages.
 const inner = "cmd/etcdplay/internal/"

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
@@ -42,7 +43,7 @@ func (s Start) compareWith(ctx context.Context, r conn.Reader, p proc.Process) (
 			c.Settings = lists.Union(c.Settings, []string{"data-dir"})
 		}
 	} else if !p.Began.IsZero() {
-		c.Files = s.writtenAfter(ctx, r, p.Began)
+		c.Files = writtenAfter(ctx, r, s.sources, p.Began)
 	}
 	return c
 }
@@ -70,33 +71,13 @@ func (s Start) differFrom(running map[string]string) (flags []string) {
 	return flags
 }
 
-// Flags returns the names of all settings, sorted.
-func (s Start) Flags() []string { return slices.Sorted(maps.Keys(s.settings)) }
-
 // writtenAfter returns the files with settings that were written after a process began. One that
 // is written within a second is taken for the work of the unit's own scripts.
-func (s Start) writtenAfter(ctx context.Context, r conn.Reader, began time.Time) (files []string) {
-	for _, g := range pathstate.StatAll(ctx, r, s.listSourcePaths()...) {
+func writtenAfter(ctx context.Context, r conn.Reader, sources []source.File, began time.Time) (files []string) {
+	for _, g := range pathstate.StatAll(ctx, r, source.Paths(sources)...) {
 		if g.Err == nil && g.Info.MTime.After(began.Add(time.Second)) {
 			files = append(files, g.Path)
 		}
 	}
 	return lists.Union(files)
-}
-
-// listSourcePaths returns the files that may have settings.
-func (s Start) listSourcePaths() []string {
-	return lists.Without(lists.Map(s.sources, func(text source) string { return text.path }), "")
-}
-
-// archVariable lets etcd run on a processor that its release does not support. Without it, 3.4 on
-// arm64 ends before it reads its flags, also --version.
-const archVariable = "ETCD_UNSUPPORTED_ARCH"
-
-// askingEnv returns the variables of the unit that etcd needs to say its version.
-func (s Start) askingEnv() map[string]string {
-	if s.Env[archVariable] == "" {
-		return nil
-	}
-	return map[string]string{archVariable: s.Env[archVariable]}
 }

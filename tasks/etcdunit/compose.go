@@ -11,6 +11,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/dockerrun"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/internal/compose"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
@@ -62,7 +65,7 @@ func (d *composeFiles) read(ctx context.Context, r conn.Reader) (Start, error) {
 	if s.whyUnread != "" {
 		return s, nil
 	}
-	s.chain.host = r
+	s.host = r
 	s.sources = slices.Clone(s.sources)
 	return s, s.readSettings(ctx)
 }
@@ -84,9 +87,9 @@ func (d *composeFiles) evaluate(ctx context.Context, r conn.Reader, files []comp
 		if spec, err = compose.Docker.Resolve(ctx, r, spec); err != nil {
 			return Start{}, err
 		}
-		why = whyNotEtcd(spec)
+		why = dockerrun.WhyNotEtcd(spec)
 	}
-	s := startInContainer(r, spec, lists.Map(files, func(f compose.File) source { return source{f.Path, f.Text} }))
+	s := startInContainer(r, spec, lists.Map(files, func(f compose.File) source.File { return source.File{Path: f.Path, Text: f.Text} }))
 	s.Argv = append([]string{"etcd"}, s.Argv[1:]...) // the same for an image that is not on the host yet
 	s.declared = d
 	s.surroundings = config.Surroundings
@@ -178,8 +181,8 @@ func findComposeService(ctx context.Context, r conn.Reader) (unit string, err er
 // preferCompose returns the installation of the Compose service if the unit that was found only runs Compose, and else found.
 func preferCompose(ctx context.Context, r conn.Reader, found engine.Installation, units []conn.Unit) (engine.Installation, error) {
 	runsCompose := slices.ContainsFunc(units, func(u conn.Unit) bool {
-		command := containerCommand(commandOfEtcd(u.ExecStart))
-		return u.Name == found.Unit && command != nil && isCompose(command)
+		command := cmdline.ContainerCommand(cmdline.OfEtcd(u.ExecStart))
+		return u.Name == found.Unit && command != nil && cmdline.IsCompose(command)
 	})
 	if !runsCompose {
 		return found, nil

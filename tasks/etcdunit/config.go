@@ -13,14 +13,16 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
 )
 
 // readConfig reads a configuration file. A script may create it at each start from the
 // file that the unit names: if it does not exist, the unit's file is read.
 func (s *Start) readConfig(ctx context.Context, file Setting) (content []byte, read Setting, err error) {
 	file.At = s.locate(file)
-	for _, read := range []Setting{file, settingsOf(s.chain.steps[0].env, s.Argv[1:])["config-file"]} {
-		if read.Value == "" || strings.Contains(read.Value, unknown) {
+	for _, read := range []Setting{file, settingsOf(s.chain.Steps[0].Env, s.Argv[1:])["config-file"]} {
+		if read.Value == "" || strings.Contains(read.Value, cmdline.Unknown) {
 			continue
 		}
 		if s.process != nil && s.process.Contained {
@@ -28,7 +30,7 @@ func (s *Start) readConfig(ctx context.Context, file Setting) (content []byte, r
 		} else if s.knownContainer() != nil {
 			read.Value = cmp.Or(s.onVolume(read.Value), read.Value)
 		}
-		if content, err = s.chain.host.ReadFile(ctx, s.absolutePath(read.Value)); !errors.Is(err, fs.ErrNotExist) {
+		if content, err = s.host.ReadFile(ctx, s.absolutePath(read.Value)); !errors.Is(err, fs.ErrNotExist) {
 			read.At = s.locate(read)
 			return content, read, err
 		}
@@ -62,9 +64,9 @@ func (s *Start) absolutePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
-	work := cmp.Or(s.chain.dir, strings.TrimPrefix(s.unit.last("WorkingDirectory").Value, "-"))
+	work := cmp.Or(s.chain.Dir, strings.TrimPrefix(s.unit.Last("WorkingDirectory").Value, "-"))
 	if s.process != nil {
-		work = cmp.Or(s.process.Dir, "/"+unknown)
+		work = cmp.Or(s.process.Dir, "/"+cmdline.Unknown)
 	}
 	if !path.IsAbs(work) {
 		work = "/"
@@ -90,41 +92,17 @@ func parseConfig(content []byte) (map[string]Setting, error) {
 	for key, value := range keys {
 		name := strings.ToLower(key)
 		if name != "client-transport-security" && name != "peer-transport-security" {
-			if section, _ := keyOf(name); section == "" { // etcd ignores a key of TLS outside its section
-				add(flagOf("", name), key, value)
+			if section, _ := spelling.KeyOf(name); section == "" { // etcd ignores a key of TLS outside its section
+				add(spelling.FlagOf("", name), key, value)
 			}
 			continue
 		}
 		section, _ := value.(map[string]any) // it may be empty
 		for key, value := range section {
-			add(flagOf(name, strings.ToLower(key)), key, value)
+			add(spelling.FlagOf(name, strings.ToLower(key)), key, value)
 		}
 	}
 	return settings, nil
-}
-
-// catchUpKey is the only key of a configuration file that differs from its flag, catchUpFlag.
-const (
-	catchUpKey  = "experimental-snapshot-catch-up-entries"
-	catchUpFlag = "experimental-snapshot-catchup-entries"
-)
-
-// flagOf returns the flag for a key in a section of a configuration file; "" is the file itself.
-func flagOf(section, key string) string {
-	ofPeers := strings.HasPrefix(section, "peer-")
-	switch {
-	case key == catchUpKey:
-		return catchUpFlag
-	case section == "":
-		return key
-	case strings.HasPrefix(key, "allowed-") && ofPeers:
-		return "peer-cert-" + key
-	case strings.HasPrefix(key, "allowed-"):
-		return "client-cert-" + key
-	case ofPeers:
-		return "peer-" + key
-	}
-	return key
 }
 
 // configValue returns a value as it would be written for a flag.

@@ -1,37 +1,23 @@
 package etcdunit
 
 import (
-	"path"
-	"slices"
+	"context"
+	"fmt"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/script"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
 )
-
-// containerPrograms start containers, in which paths differ from those on the host.
-var containerPrograms = []string{"docker", "docker-compose", "podman", "podman-compose", "nerdctl", "rkt", "ctr", "systemd-nspawn"}
 
 // InContainer reports whether etcd runs in a container.
 func (s Start) InContainer() bool {
 	if s.process != nil {
 		return s.process.Contained
 	}
-	return s.container != nil || containerCommand(s.lastStep().argv) != nil
-}
-
-// containerCommand returns the part of a command line that begins with the program for
-// containers; nil if there is none.
-func containerCommand(argv []string) []string {
-	i := slices.IndexFunc(argv, func(w string) bool { return slices.Contains(containerPrograms, path.Base(w)) })
-	if i < 0 || path.Base(argv[0]) == "etcd" { // whose member may be called docker
-		return nil
-	}
-	return argv[i:]
-}
-
-// isCompose takes the result of containerCommand.
-func isCompose(command []string) bool {
-	return strings.HasSuffix(command[0], "-compose") || (len(command) > 1 && command[1] == "compose")
+	return s.container != nil || cmdline.ContainerCommand(s.chain.LastStep().Argv) != nil
 }
 
 // knownContainer returns what is known of etcd's container, which may be less than all; nil if nothing is.
@@ -39,7 +25,7 @@ func (s Start) knownContainer() *container.Spec {
 	if s.container != nil {
 		return s.container
 	}
-	return s.run.spec
+	return s.run.Spec
 }
 
 // HostPath returns where the host has a file that etcd is given; "" if only its container or its
@@ -48,14 +34,13 @@ func (s *Start) HostPath(file string) string {
 	switch {
 	case s.InContainer():
 		return s.onVolume(file)
-	case s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "":
+	case s.unit.Last("RootDirectory").Value != "" || s.unit.Last("RootImage").Value != "":
 		return ""
 	}
 	return s.outsideUnit(s.absolutePath(file))
 }
 
-// onVolume returns the host's path for a path in a container; "" if it is on no volume. In a command line that is not
-// parsed, such as rkt's, a volume is any word in the form HOST:CONTAINER or source=HOST,target=CONTAINER.
+// onVolume returns the host's path for a path in a container; "" if it is on no volume.
 func (s *Start) onVolume(dir string) string {
 	if s.process != nil && dir != "" {
 		return s.process.HostPath(dir)
@@ -63,31 +48,41 @@ func (s *Start) onVolume(dir string) string {
 	if spec := s.knownContainer(); spec != nil {
 		return spec.HostPath(dir)
 	}
-	for _, w := range s.lastStep().argv {
-		volume := strings.Split(w[strings.Index(w, "=")+1:], ":")
-		if strings.Contains(w, ",") {
-			volume = mountOf(w)
-		}
-		if len(volume) < 2 || !path.IsAbs(volume[0]) || !path.IsAbs(volume[1]) {
-			continue
-		}
-		if rest, ok := strings.CutPrefix(path.Clean(dir)+"/", path.Clean(volume[1])+"/"); ok {
-			return path.Join(volume[0], rest)
-		}
-	}
-	return ""
+	return cmdline.OnVolume(s.chain.LastStep().Argv, dir)
 }
 
-// mountOf returns the host's path and the container's in the value of --mount.
-func mountOf(option string) []string {
-	paths := make([]string, 2)
-	for _, field := range strings.Split(strings.TrimPrefix(option, "--mount="), ",") {
-		switch name, value, _ := strings.Cut(field, "="); name {
-		case "source", "src":
-			paths[0] = value
-		case "target", "destination", "dst":
-			paths[1] = value
+// startInContainer returns the Start of a container that a supervisor's files declare in whole. Its settings are not read yet.
+func startInContainer(r conn.Reader, spec container.Spec, sources []source.File) Start {
+	argv := spec.Argv()
+	return Start{
+		Argv: argv, Env: spec.Env, Args: cmdline.EtcdArgs(argv, nil), container: &spec,
+		host: r, chain: script.Direct(cmdline.Process{Argv: argv, Env: spec.Env}), sources: sources,
+	}
+}
+
+// findUnmounted returns the data and the files that the container of s needs from the host, and has no mount for.
+// file is where its mounts are written.
+func (s Start) findUnmounted(file string) (obstacles []string) {
+	if dir, _ := s.DataDir(); dir.Value == "" {
+		obstacles = append(obstacles, "the data directory is not on a host volume, so each start would begin without data ("+file+")")
+	}
+	for _, flag := range s.Flags() {
+		set, _ := s.Setting(flag)
+		if strings.HasSuffix(flag, "-file") && set.Value != "" && flag != "config-file" && s.HostPath(set.Value) == "" {
+			obstacles = append(obstacles, fmt.Sprintf("etcd's container cannot see %s, which is not on any of its volumes (%s)", set.Value, set.Name))
 		}
 	}
-	return paths
+	return obstacles
+}
+
+// declaration is the files from which a supervisor other than systemd creates etcd's container.
+type declaration interface {
+	// read returns the Start that the files on r declare. r may have edits.
+	read(ctx context.Context, r conn.Reader) (Start, error)
+	// isManifest reports whether the file declares the container, and does not only have variables.
+	isManifest(path string) bool
+	// isStaged reports whether the files have settings that a boot would not use.
+	isStaged() bool
+	// findObstacles is Start.FindObstacles.
+	findObstacles(s Start) []string
 }

@@ -12,6 +12,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/overlay"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/script"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/textedit"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // Configuration is the files of a host that determine how a unit starts etcd, with edits
@@ -19,7 +26,7 @@ import (
 // the edited files are read like those of the host, and the edit is kept only if it gives
 // the setting its wanted value and changes no other setting.
 type Configuration struct {
-	host     *fileCache
+	host     *overlay.Cache
 	unit     string
 	dropin   string   // the drop-in that overrides unit files of packages
 	units    []string // the unit file if there is one, then the drop-ins in the order in which they take effect
@@ -74,14 +81,14 @@ func ReadConfiguration(ctx context.Context, r conn.Reader, unit, dropin string) 
 
 func (n unitRunner) Edit(ctx context.Context, r conn.Reader, dropin string) (*Configuration, error) {
 	unit := string(n)
-	c := &Configuration{host: newFileCache(r), unit: unit, edits: map[string]string{}}
+	c := &Configuration{host: overlay.NewCache(r), unit: unit, edits: map[string]string{}}
 	c.dropin = "/etc/systemd/system/" + unit + ".d/" + dropin
 	var err error
 	if c.systemd, err = r.Unit(ctx, unit); err != nil && !errors.Is(err, conn.ErrNoUnit) {
 		return nil, err
 	}
 	c.parsed = c.systemd.Planned
-	if c.units, err = findUnitFiles(ctx, c.host, c.systemd, unit); err != nil {
+	if c.units, err = unitfiles.Find(ctx, c.host, c.systemd, unit); err != nil {
 		return nil, err
 	}
 	if err := c.findQuadlet(ctx); err != nil {
@@ -115,9 +122,9 @@ func (c *Configuration) read(ctx context.Context, more map[string]string) (readi
 		}
 		c.now = before
 	}
-	view := &editedFiles{fileCache: c.host, edits: edits}
+	view := c.host.With(edits)
 	start, err := c.readStart(ctx, view)
-	r := reading{Start: start, values: map[string]string{}, files: view.read}
+	r := reading{Start: start, values: map[string]string{}, files: view.Paths()}
 	if c.quadlet != nil { // whose unit file must never be written
 		r.files = lists.Without(r.files, c.UnitFile())
 	}
@@ -127,7 +134,7 @@ func (c *Configuration) read(ctx context.Context, more map[string]string) (readi
 	return r, err
 }
 
-func (c *Configuration) readStart(ctx context.Context, view *editedFiles) (Start, error) {
+func (c *Configuration) readStart(ctx context.Context, view *overlay.Edited) (Start, error) {
 	if c.declared != nil {
 		return c.declared.read(ctx, view)
 	}
@@ -190,7 +197,7 @@ func (c *Configuration) Files(ctx context.Context) (files []File, err error) {
 	for _, p := range paths {
 		f := File{Path: p, Kind: c.kindOf(p), After: c.text(ctx, p), Packaged: c.isPackaged(ctx, p)}
 		f.HasSettings = slices.ContainsFunc(c.Flags(), func(flag string) bool {
-			return len(findPlaces(p, f.After, flag, f.Kind == ConfigFile)) > 0
+			return len(textedit.Find(p, f.After, flag, f.Kind == ConfigFile)) > 0
 		})
 		content := conn.Glance{What: conn.ReadFile, Path: p}
 		info := conn.Glance{What: conn.Stat, Path: p}
@@ -209,7 +216,7 @@ func (c *Configuration) kindOf(path string) FileKind {
 	switch {
 	case c.declared != nil && c.declared.isManifest(path):
 		return Manifest
-	case slices.Contains(c.now.unit.quadlet, path):
+	case slices.Contains(c.now.unit.Quadlet, path):
 		return UnitSource
 	case path == c.UnitFile():
 		return UnitFile
@@ -217,9 +224,9 @@ func (c *Configuration) kindOf(path string) FileKind {
 		return Dropin
 	case path == c.configFile():
 		return ConfigFile
-	case slices.ContainsFunc(c.now.chain.scripts, func(s source) bool { return s.path == path }):
+	case slices.ContainsFunc(c.now.chain.Scripts, func(s source.File) bool { return s.Path == path }):
 		return Script
-	case slices.ContainsFunc(c.now.sources, func(s source) bool { return s.path == path }):
+	case slices.ContainsFunc(c.now.sources, func(s source.File) bool { return s.Path == path }):
 		return EnvironmentFile
 	}
 	return OtherFile
@@ -247,7 +254,7 @@ func (c *Configuration) keep(path, text string, r reading) {
 // Set gives a setting a value, in the place where it is. A new setting is added beside
 // similar ones. The error says where the setting has to be changed by hand.
 func (c *Configuration) Set(ctx context.Context, flag, value string) error {
-	value = normalize(flag, value)
+	value = spelling.Normalize(flag, value)
 	if have, ok := c.now.values[flag]; ok && have == value {
 		return nil
 	}
@@ -299,7 +306,7 @@ func (c *Configuration) refuse(ctx context.Context, flag, remedy string) error {
 	if info, err := c.host.Stat(ctx, file); err == nil && info.Mode&fs.ModeSymlink != 0 {
 		return fmt.Errorf("%s cannot be changed, because %s is a symbolic link, and its target may belong to something else; %s by hand", set, file, remedy)
 	}
-	return fmt.Errorf("%s cannot be changed without changing something else, or only in a file that belongs to a package; %s by hand", hostPaths(strings.ReplaceAll(set.String(), unknown, "?")), remedy)
+	return fmt.Errorf("%s cannot be changed without changing something else, or only in a file that belongs to a package; %s by hand", script.HostPaths(strings.ReplaceAll(set.String(), cmdline.Unknown, "?")), remedy)
 }
 
 // maxPlaces limits in how many places one setting is removed.
@@ -333,7 +340,7 @@ func (c *Configuration) onlyChanges(r reading, flags ...string) bool {
 		return values
 	}
 	twice := slices.ContainsFunc(flags, func(flag string) bool { return r.isSetTwice(flag) && !c.now.isSetTwice(flag) })
-	breaksCommand := twice || countStrayWords(r.Args) > countStrayWords(c.now.Args)
+	breaksCommand := twice || cmdline.CountStrayWords(r.Args) > cmdline.CountStrayWords(c.now.Args)
 	if breaksCommand || r.whyUnread != c.now.whyUnread || r.surroundings != c.now.surroundings {
 		return false
 	}
@@ -341,25 +348,9 @@ func (c *Configuration) onlyChanges(r reading, flags ...string) bool {
 	return sameBinary && maps.Equal(without(r.values), without(c.now.values))
 }
 
-// countStrayWords counts the arguments that are neither a flag nor its value. etcd refuses them.
-func countStrayWords(args []string) (n int) {
-	for i, w := range args {
-		followsBareFlag := i > 0 && isFlag(args[i-1]) && !strings.Contains(args[i-1], "=")
-		if !isFlag(w) && !followsBareFlag {
-			n++
-		}
-	}
-	return n
-}
-
 // isSetTwice reports whether both the flag and its variable are set, which etcd refuses.
 func (r reading) isSetTwice(flag string) bool {
 	_, variable := r.Env[VariableOf(flag)]
 	_, argument := settingsOf(nil, r.Args)[flag]
 	return variable && argument
-}
-
-// VariableOf returns the variable that sets a flag.
-func VariableOf(flag string) string {
-	return "ETCD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }

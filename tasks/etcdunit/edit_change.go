@@ -2,31 +2,31 @@ package etcdunit
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/textedit"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
-
-// reference is a value that consists of a variable alone, which may have a default.
-var reference = lazyregexp.New(`^\$\{?([A-Za-z_][A-Za-z0-9_]*)(?::?[-?][^}]*)?\}?$`)
 
 // places returns where a setting may be set, in files that may be edited: first as a
 // variable, since a flag may only refer to it, and in the file that was read last.
-func (c *Configuration) places(ctx context.Context, flag string) []place {
-	var variables, others []place
+func (c *Configuration) places(ctx context.Context, flag string) []textedit.Place {
+	var variables, others []textedit.Place
 	files := c.editableFiles(ctx)
 	for _, file := range files {
-		for _, p := range findPlaces(file, c.text(ctx, file), flag, file == c.configFile()) {
-			name := reference.FindStringSubmatch(p.text[p.value[0]:p.value[1]])
-			if name != nil && name[1] != VariableOf(flag) {
+		for _, p := range textedit.Find(file, c.text(ctx, file), flag, file == c.configFile()) {
+			name := p.Reference()
+			if name != "" && name != VariableOf(flag) {
 				for _, file := range files {
-					variables = append(variables, findVariables(file, c.text(ctx, file), name[1])...)
+					variables = append(variables, textedit.FindVariables(file, c.text(ctx, file), name)...)
 				}
 			}
-			if p.form == asVariable {
+			if p.IsVariable() {
 				variables = append(variables, p)
 			} else {
 				others = append(others, p)
@@ -54,7 +54,7 @@ func (c *Configuration) configFile() string {
 	if c.now.values["config-file"] == "" || len(c.now.sources) == 0 {
 		return ""
 	}
-	return c.now.sources[len(c.now.sources)-1].path
+	return c.now.sources[len(c.now.sources)-1].Path
 }
 
 // text returns a file after the edits.
@@ -96,25 +96,25 @@ func (c *Configuration) isPackaged(ctx context.Context, file string) bool {
 func (c *Configuration) whyFixed(ctx context.Context) string {
 	unit := c.now.unit
 	switch {
-	case c.now.run.stored != "":
+	case c.now.run.Stored != "":
 		return c.now.whyStored(c.unit)
-	case !unit.isGenerated:
+	case !unit.IsGenerated:
 		return ""
-	case unit.sourcePath == "":
+	case unit.SourcePath == "":
 		return "a generator of systemd writes " + c.unit + " from a source that it does not name"
-	case c.isPackaged(ctx, unit.sourcePath):
-		return c.unit + " is generated from " + unit.sourcePath + ", which is a symbolic link or belongs to a package"
+	case c.isPackaged(ctx, unit.SourcePath):
+		return c.unit + " is generated from " + unit.SourcePath + ", which is a symbolic link or belongs to a package"
 	case c.quadlet != nil:
-		return c.unit + " is generated from " + unit.sourcePath + ", and no edit of that file changes this alone"
+		return c.unit + " is generated from " + unit.SourcePath + ", and no edit of that file changes this alone"
 	}
-	return c.unit + " is generated from " + unit.sourcePath + ", which etcdplay cannot edit"
+	return c.unit + " is generated from " + unit.SourcePath + ", which etcdplay cannot edit"
 }
 
 // change gives a setting another value where it is.
 func (c *Configuration) change(ctx context.Context, flag, value string) (bool, error) {
 	for _, p := range c.places(ctx, flag) {
-		for _, text := range p.write(value) {
-			done, moved, err := c.try(ctx, p.path, text, flag, value)
+		for _, text := range p.Write(value) {
+			done, moved, err := c.try(ctx, p.Path, text, flag, value)
 			if err != nil || done {
 				return done, err
 			}
@@ -129,13 +129,13 @@ func (c *Configuration) change(ctx context.Context, flag, value string) (bool, e
 // removeOnce removes a setting from one place. Another one may then take effect.
 func (c *Configuration) removeOnce(ctx context.Context, flag string) (bool, error) {
 	for _, p := range c.places(ctx, flag) {
-		text := p.remove()
-		r, err := c.read(ctx, map[string]string{p.path: text})
+		text := p.Remove()
+		r, err := c.read(ctx, map[string]string{p.Path: text})
 		if err != nil {
 			return false, err
 		}
 		if have, ok := r.values[flag]; (!ok || have != c.now.values[flag]) && c.onlyChanges(r, flag) {
-			c.keep(p.path, text, r)
+			c.keep(p.Path, text, r)
 			return true, nil
 		}
 	}
@@ -173,8 +173,8 @@ func (c *Configuration) addBeside(ctx context.Context, beside, flag, value strin
 		} else if !sets {
 			continue
 		}
-		for _, text := range p.insert(flag, value) {
-			if done, _, err := c.try(ctx, p.path, text, flag, value); err != nil || done {
+		for _, text := range p.Insert(flag, value) {
+			if done, _, err := c.try(ctx, p.Path, text, flag, value); err != nil || done {
 				return done, err
 			}
 		}
@@ -183,9 +183,9 @@ func (c *Configuration) addBeside(ctx context.Context, beside, flag, value strin
 }
 
 // isEffective reports whether the place determines the value of the setting.
-func (c *Configuration) isEffective(ctx context.Context, p place, flag string) (bool, error) {
+func (c *Configuration) isEffective(ctx context.Context, p textedit.Place, flag string) (bool, error) {
 	const probe = "probe"
-	r, err := c.read(ctx, map[string]string{p.path: p.write(probe)[0]})
+	r, err := c.read(ctx, map[string]string{p.Path: p.Write(probe)[0]})
 	return err == nil && r.values[flag] == probe, err
 }
 
@@ -196,13 +196,8 @@ func (c *Configuration) appendVariable(ctx context.Context, flag, value string) 
 		if c.kindOf(file) != EnvironmentFile || c.isPackaged(ctx, file) {
 			continue
 		}
-		text := c.wholeLines(ctx, file)
-		p := place{form: asVariable}
-		if strings.Contains(text, `="`) {
-			p.quote = `"`
-		}
-		for _, written := range p.spell(value) {
-			if done, _, err := c.try(ctx, file, text+VariableOf(flag)+"="+p.quote+written+p.quote+"\n", flag, value); err != nil || done {
+		for _, text := range textedit.AppendVariable(c.wholeLines(ctx, file), flag, value) {
+			if done, _, err := c.try(ctx, file, text, flag, value); err != nil || done {
 				return done, err
 			}
 		}
@@ -216,14 +211,9 @@ func (c *Configuration) overrideVariable(ctx context.Context, flag, value string
 	if c.configFile() != "" || c.UnitFile() == "" {
 		return false, nil
 	}
-	value = strings.ReplaceAll(value, "%", "%%")
-	line := "Environment=" + VariableOf(flag) + "=" + value + "\n"
-	if strings.ContainsAny(value, " \t\"'\\") {
-		line = `Environment="` + VariableOf(flag) + "=" + escapedInQuotes.Replace(value) + "\"\n"
-	}
-	return c.inDropin(ctx, line, []string{flag}, func() (bool, error) {
+	return c.inDropin(ctx, textedit.EnvironmentLine(flag, value), []string{flag}, func() (bool, error) {
 		have, set := c.now.values[flag]
-		return set == (value != "") && have == strings.ReplaceAll(value, "%%", "%"), nil
+		return set == (value != "") && have == value, nil
 	})
 }
 
@@ -255,7 +245,7 @@ func (c *Configuration) packagedCommand(ctx context.Context) (command string) {
 			if s.Section == "Service" && s.Name == "ExecStart" && s.Value != "" {
 				command = ""
 				if c.isPackaged(ctx, file) {
-					command = "ExecStart=\n" + linesOf(text, s.Line)
+					command = "ExecStart=\n" + textedit.LinesOf(text, s.Line)
 				}
 			}
 		}
@@ -267,7 +257,7 @@ func (c *Configuration) packagedCommand(ctx context.Context) (command string) {
 // and no settings but these have changed. A generated unit gets no such lines, because the owner's later edits of
 // its source would then have no effect.
 func (c *Configuration) inDropin(ctx context.Context, lines string, flags []string, then func() (bool, error)) (bool, error) {
-	if isGenerated(c.UnitFile()) {
+	if unitfiles.IsGenerated(c.UnitFile()) {
 		return false, nil
 	}
 	before := *c
@@ -287,17 +277,59 @@ func (c *Configuration) inDropin(ctx context.Context, lines string, flags []stri
 	return done, err
 }
 
-// linesOf returns the setting that begins in a line, with its continued lines.
-func linesOf(text string, line int) string {
-	all := ""
-	for i, l := range slices.Collect(strings.Lines(text)) {
-		if i+1 < line {
-			continue
+// addSection adds a setting to a configuration file that does not have its section yet.
+func (c *Configuration) addSection(ctx context.Context, flag, value string) (bool, error) {
+	section, _ := spelling.KeyOf(flag)
+	file := c.configFile()
+	if file == "" || section == "" || c.isPackaged(ctx, file) {
+		return false, nil
+	}
+	text := c.wholeLines(ctx, file)
+	done, _, err := c.try(ctx, file, text+textedit.NewSection(flag, value), flag, value)
+	return done, err
+}
+
+// Replace puts other settings in the place of one, in the same file, line and form if etcd then
+// reads them. A successor that is set already gets its value where it is.
+func (c *Configuration) Replace(ctx context.Context, flag string, successors map[string]string) error {
+	beside := ""
+	for _, next := range slices.Sorted(maps.Keys(successors)) {
+		value := successors[next]
+		done, err := false, error(nil)
+		if _, set := c.now.values[next]; !set && beside == "" {
+			done, err = c.rename(ctx, flag, next, value)
+		} else if !set {
+			done, err = c.addBeside(ctx, beside, next, value)
 		}
-		all += l
-		if plain := strings.TrimRight(l, "\r\n"); !strings.HasSuffix(plain, `\`) && !isComment(l, 0) {
-			break
+		if err == nil && !done {
+			err = c.Set(ctx, next, value)
+		}
+		if err != nil {
+			return err
+		}
+		if done {
+			beside = next
 		}
 	}
-	return strings.TrimRight(all, "\r\n") + "\n"
+	return c.Remove(ctx, flag)
+}
+
+// rename puts another setting in the place of one.
+func (c *Configuration) rename(ctx context.Context, flag, next, value string) (bool, error) {
+	before := c.now.values[flag]
+	for _, file := range c.editableFiles(ctx) {
+		for _, p := range textedit.Find(file, c.text(ctx, file), flag, file == c.configFile()) {
+			for _, text := range p.Rename(next, value, value == before) {
+				r, err := c.read(ctx, map[string]string{p.Path: text})
+				if err != nil {
+					return false, err
+				}
+				if have, ok := r.values[next]; ok && have == value && c.onlyChanges(r, flag, next) {
+					c.keep(p.Path, text, r)
+					return true, nil
+				}
+			}
+		}
+	}
+	return false, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
 )
 
@@ -20,7 +21,7 @@ import (
 // container.
 func (c *Configuration) SetVersion(ctx context.Context, version string) (changed string, err error) {
 	tag, source := c.now.imageTag()
-	command := containerCommand(c.now.lastStep().argv)
+	command := cmdline.ContainerCommand(c.now.chain.LastStep().Argv)
 	if spec := c.now.knownContainer(); spec != nil {
 		command = []string{spec.Image}
 	}
@@ -89,7 +90,7 @@ func foreignVariables(readings ...reading) (names []string) {
 // overrideTag sets the variable with the version in the drop-in, which takes precedence over a
 // packaged unit file.
 func (c *Configuration) overrideTag(ctx context.Context, tag, want string) (bool, error) {
-	env := c.now.chain.steps[0].env
+	env := c.now.chain.Steps[0].Env
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if env[name] != tag && env[name] != versionTag.FindStringSubmatch(tag)[1] {
 			continue

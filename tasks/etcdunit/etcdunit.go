@@ -5,16 +5,24 @@
 // host: of etcd, it starts nothing but etcd --version. It must not know whether a setting is right
 // or wrong.
 // Begin reading at ReadHost, which joins Read for the next start and ReadProcess for the etcd that runs.
+//
+// This package joins its internal ones: unitfiles reads a unit, script and dockerrun follow its command to etcd, and
+// textedit proposes the edits that a Configuration tries on an overlay.
 package etcdunit
 
 import (
 	"context"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/dockerrun"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/overlay"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/script"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
@@ -25,16 +33,18 @@ type Start struct {
 	Env  map[string]string // of the last process, which runs etcd
 	Args []string          // the arguments of etcd; nil if the unit starts nothing
 
-	unit      unitFiles
-	mainPID   int             // of the unit when it was read; 0 if it had none
-	container *container.Spec // nil unless all that the container is created with is known
-	run       runCommand      // zero unless a unit runs `docker run` or the like
-	declared  declaration     // nil if a unit starts etcd
-	process   *proc.Process   // nil unless this is the start of a process that runs: see ReadProcess
-	chain     chain
-	sources   []source // texts that may have settings; the last takes precedence
+	unit      unitfiles.Unit
+	mainPID   int              // of the unit when it was read; 0 if it had none
+	container *container.Spec  // nil unless all that the container is created with is known
+	run       dockerrun.Result // zero unless a unit runs `docker run` or the like
+	declared  declaration      // nil if a unit starts etcd
+	process   *proc.Process    // nil unless this is the start of a process that runs: see ReadProcess
+	host      conn.Reader
+	chain     script.Chain
+	sources   []source.File // texts that may have settings; the last takes precedence
 	settings  map[string]Setting
-	whyUnread string // why the settings cannot be determined; "" if they can
+	unlocated map[string]string // by flag, why a directory of a container cannot be found on the host
+	whyUnread string            // why the settings cannot be determined; "" if they can
 
 	surroundings   string // a checksum of what else the files declare, which no edit may change
 	defaultDataDir string // on the host, of a container without the setting; "" if it is on no volume
@@ -52,55 +62,50 @@ func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance)
 }
 
 func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (s Start, err error) {
-	argv := slices.Clone(commandOfEtcd(u.ExecStart))
+	argv := slices.Clone(cmdline.OfEtcd(u.ExecStart))
 	if len(argv) == 0 {
 		return s, nil
 	}
 	argv[0] = strings.TrimLeft(argv[0], "@-:+!|")
 	program := conn.Glance{What: conn.Stat, Path: argv[0]}
-	files, err := readUnitFiles(ctx, r, u, append(more, &program)...)
+	files, err := unitfiles.Read(ctx, r, u, append(more, &program)...)
 	if err != nil {
 		return s, err
 	}
-	unit := process{expandVariables(argv, files.env), files.env}
-	s, err = startOf(ctx, chain{host: r, steps: []process{unit}}, program, files)
+	unit := cmdline.Process{Argv: cmdline.ExpandVariables(argv, files.Env), Env: files.Env}
+	s, err = startOf(ctx, r, unit, program, files, false)
 	s.mainPID = u.MainPID
 	if err != nil || u.LoadState == "masked" { // its scripts lack the variables of the unit
 		return s, err
 	}
-	s.whyMayForce, err = s.findForcing(ctx, func() (Start, error) {
-		return startOf(ctx, chain{host: r, steps: []process{unit}, failing: true}, program, files)
+	searched := overlay.Unnoted(r) // what is only searched is not a file of the configuration, which an edit may change
+	s.whyMayForce, err = s.chain.FindForcing(ctx, searched, func() (bool, error) {
+		otherwise, err := startOf(ctx, r, unit, program, files, true)
+		by, why := otherwise.ForcesNewCluster()
+		return by != "" || why != "", err
 	})
 	return s, err
 }
 
-// commandOfEtcd returns the command that mentions etcd, or else the last one. A unit may have
-// several, of which the others prepare the start.
-func commandOfEtcd(commands [][]string) (argv []string) {
-	for _, argv := range slices.Backward(commands) {
-		if slices.ContainsFunc(argv, func(w string) bool { return strings.Contains(w, "etcd") }) {
-			return argv
-		}
-	}
-	if n := len(commands); n > 0 {
-		return commands[n-1]
-	}
-	return nil
-}
-
-// startOf follows the chain to its end and returns the start of etcd there.
-func startOf(ctx context.Context, t chain, program conn.Glance, files unitFiles) (Start, error) {
-	if err := t.followScripts(ctx, program); err != nil {
+// startOf follows the command of a unit to etcd. program and failing are as for script.Follow.
+func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program conn.Glance, files unitfiles.Unit, failing bool) (Start, error) {
+	t, err := script.Follow(ctx, r, unit, program, failing)
+	if err != nil {
 		return Start{}, err
 	}
-	t.dropUnsureSteps()
-	unit, end := t.steps[0], t.steps[len(t.steps)-1].launched()
-	s := Start{
-		Argv: unit.argv, Env: end.env, Args: etcdArgs(end.argv, unit.argv[1:]),
-		unit: files, chain: t, sources: slices.Concat(files.sources, t.scripts),
-	}
-	if err := s.readRun(ctx); err != nil {
+	end := t.LastStep()
+	s := Start{Argv: unit.Argv, Env: end.Env, Args: cmdline.EtcdArgs(end.Argv, unit.Argv[1:]), unit: files, host: r, chain: t}
+	client := dockerrun.Client{Process: end, User: files.Last("User").Value, Dir: s.absolutePath("."), Script: t.LastScript()}
+	if s.run, err = dockerrun.Read(ctx, r, client); err != nil {
 		return Start{}, err
+	}
+	s.sources = slices.Concat(files.Sources, t.Scripts, s.run.EnvFiles)
+	s.whyUnread = s.run.WhyUnread
+	if s.run.Spec != nil {
+		s.Env, s.Args = s.run.Etcd.Env, s.run.Etcd.Argv[1:]
+	}
+	if s.run.IsComplete {
+		s.container = s.run.Spec
 	}
 	if s.whyUnread != "" {
 		s.Args = nil
@@ -109,86 +114,11 @@ func startOf(ctx context.Context, t chain, program conn.Glance, files unitFiles)
 	return s, s.readSettings(ctx)
 }
 
-// etcdArgs returns the arguments of etcd in argv, which may be the command line of a
-// container. given are the unit's arguments.
-func etcdArgs(argv, given []string) []string {
-	if path.Base(argv[0]) == "etcd" {
-		return argv[1:]
-	}
-	if slices.Contains(shells, path.Base(argv[0])) {
-		return nil // its options are not those of etcd
-	}
-	for i, w := range slices.Backward(argv) {
-		if w != "--" {
-			continue
-		}
-		if argv = argv[i+1:]; len(argv) == 0 || strings.HasPrefix(argv[0], "-") {
-			return argv
-		}
-		break
-	}
-	begin := 0
-	for i, w := range argv {
-		// The program, or an image with its tag or digest.
-		name := strings.FieldsFunc(path.Base(w), func(r rune) bool { return r == ':' || r == '@' })
-		if len(name) == 0 || name[0] != "etcd" || strings.ContainsAny(w, "=,") {
-			continue
-		}
-		flag := i > 0 && strings.HasPrefix(argv[i-1], "-") && !strings.Contains(argv[i-1], "=") // whose value this may be
-		if !flag || (!path.IsAbs(w) && strings.Contains(w, "/")) {
-			begin = i + 1
-		}
-	}
-	if n := len(argv) - len(given); begin == 0 && n > 0 && slices.Equal(argv[n:], given) {
-		return given
-	}
-	return argv[max(begin, 1):]
-}
-
 var (
 	versionLine = lazyregexp.New(`(?m)^etcd Version: (\d+\.\d+\.\d+\S*)`)
 	versionTag  = lazyregexp.New(`^v?(\d+\.\d+\.\d+)`)
 	taggedImage = lazyregexp.New(`(?:^|/)[\w.-]*etcd[\w.-]*:v?(\d+\.\d+\.\d+)`)
 )
-
-// imageTag returns the tag of the container's image, such as "v3.6.16-amd64", and what has it; ""
-// if there is none with a version.
-func (s Start) imageTag() (tag, source string) {
-	env, last := s.Env, s.lastStep()
-	if env["ETCD_IMAGE_TAG"] == "" {
-		env = last.env
-	}
-	words := append(slices.Clone(containerCommand(last.argv)), env["ETCD_IMAGE"])
-	spec := s.knownContainer()
-	if spec != nil {
-		words = []string{spec.Image}
-	}
-	for _, w := range words {
-		if at := taggedImage.FindStringSubmatchIndex(w); at != nil {
-			tag, _, _ = strings.Cut(w[strings.LastIndexByte(w[:at[2]], ':')+1:], "@")
-			if tag == env["ETCD_IMAGE_TAG"] {
-				return tag, "ETCD_IMAGE_TAG"
-			}
-			return tag, w
-		}
-	}
-	if spec != nil { // the name of a site's own image need not have etcd in it
-		if tag := container.TagOf(spec.Image); tag == env["ETCD_IMAGE_TAG"] && versionTag.MatchString(tag) {
-			return tag, "ETCD_IMAGE_TAG"
-		}
-		return "", ""
-	}
-	if versionTag.MatchString(env["ETCD_IMAGE_TAG"]) {
-		return env["ETCD_IMAGE_TAG"], "ETCD_IMAGE_TAG"
-	}
-	return "", ""
-}
-
-// runsImage reports whether the version of etcd is that of a container's image.
-func (s Start) runsImage() bool {
-	tag, _ := s.imageTag()
-	return tag != "" && (len(s.chain.scripts) > 0 || s.etcdProgram() == "")
-}
 
 // Version returns the version of the etcd that will run, and its source. If the version
 // is unknown it is "", and source is the reason. named, unless nil, is the program to ask.
@@ -213,7 +143,7 @@ func (s Start) Version(ctx context.Context, r conn.Reader, named *string) (versi
 	} else if isLauncher {
 		return "", ask + " is a script or a launcher, which could start the member, so it is not asked for its version", nil
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{ask, "--version"}, Env: s.askingEnv(), Fixed: true})
+	result, err := r.Query(ctx, conn.Command{Argv: []string{ask, "--version"}, Env: askingEnv(s.Env), Fixed: true})
 	if err != nil {
 		return "", "", err
 	}
@@ -236,7 +166,7 @@ func (s Start) Refuses(ctx context.Context, r conn.Reader, settings []string) (w
 	if isLauncher, err := s.isLauncher(ctx, r, program); isLauncher {
 		return "", err
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: append([]string{program, "--version"}, settings...), Env: s.askingEnv()})
+	result, err := r.Query(ctx, conn.Command{Argv: append([]string{program, "--version"}, settings...), Env: askingEnv(s.Env)})
 	if err != nil || result.ExitCode == 0 {
 		return "", err
 	}
@@ -245,4 +175,16 @@ func (s Start) Refuses(ctx context.Context, r conn.Reader, settings []string) (w
 		return "", nil // the program itself does not run
 	}
 	return why, nil
+}
+
+// archVariable lets etcd run on a processor that its release does not support. Without it, 3.4 on
+// arm64 ends before it reads its flags, also --version.
+const archVariable = "ETCD_UNSUPPORTED_ARCH"
+
+// askingEnv returns the variables of the unit that etcd needs to say its version.
+func askingEnv(env map[string]string) map[string]string {
+	if env[archVariable] == "" {
+		return nil
+	}
+	return map[string]string{archVariable: env[archVariable]}
 }

@@ -1,9 +1,12 @@
 package etcdunit
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/internal/container"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -26,10 +29,10 @@ func (s Start) Image() (i Image, ok bool) {
 		i.Starter = string(s.container.Engine)
 		return i, true
 	}
-	if command := containerCommand(s.lastStep().argv); command != nil {
+	if command := cmdline.ContainerCommand(s.chain.LastStep().Argv); command != nil {
 		i.Starter, i.Name = command[0], imageIn(command)
 	}
-	if spec := s.run.spec; spec != nil && !strings.Contains(spec.Image, unknown) {
+	if spec := s.run.Spec; spec != nil && !strings.Contains(spec.Image, cmdline.Unknown) {
 		i.Name = spec.Image
 	}
 	return i, i.Starter != "" || s.runsImage()
@@ -45,4 +48,43 @@ func ImageVersion(command string) string {
 		return m[1]
 	}
 	return ""
+}
+
+// imageTag returns the tag of the container's image, such as "v3.6.16-amd64", and what has it; ""
+// if there is none with a version.
+func (s Start) imageTag() (tag, source string) {
+	env, last := s.Env, s.chain.LastStep()
+	if env["ETCD_IMAGE_TAG"] == "" {
+		env = last.Env
+	}
+	words := append(slices.Clone(cmdline.ContainerCommand(last.Argv)), env["ETCD_IMAGE"])
+	spec := s.knownContainer()
+	if spec != nil {
+		words = []string{spec.Image}
+	}
+	for _, w := range words {
+		if at := taggedImage.FindStringSubmatchIndex(w); at != nil {
+			tag, _, _ = strings.Cut(w[strings.LastIndexByte(w[:at[2]], ':')+1:], "@")
+			if tag == env["ETCD_IMAGE_TAG"] {
+				return tag, "ETCD_IMAGE_TAG"
+			}
+			return tag, w
+		}
+	}
+	if spec != nil { // the name of a site's own image need not have etcd in it
+		if tag := container.TagOf(spec.Image); tag == env["ETCD_IMAGE_TAG"] && versionTag.MatchString(tag) {
+			return tag, "ETCD_IMAGE_TAG"
+		}
+		return "", ""
+	}
+	if versionTag.MatchString(env["ETCD_IMAGE_TAG"]) {
+		return env["ETCD_IMAGE_TAG"], "ETCD_IMAGE_TAG"
+	}
+	return "", ""
+}
+
+// runsImage reports whether the version of etcd is that of a container's image.
+func (s Start) runsImage() bool {
+	tag, _ := s.imageTag()
+	return tag != "" && (len(s.chain.Scripts) > 0 || s.etcdProgram() == "")
 }

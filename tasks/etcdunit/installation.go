@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -265,7 +266,7 @@ func chooseInstallation(ctx context.Context, r conn.Reader, units []conn.Unit) (
 
 // readInstallation returns the installation of a unit.
 func readInstallation(ctx context.Context, r conn.Reader, u conn.Unit) (engine.Installation, error) {
-	others, _ := unitFileReads(u, u.Name) // where a plan reads next
+	others, _ := unitfiles.Reads(u, u.Name) // where a plan reads next
 	h, err := ReadHost(ctx, r, u.Name, nil, append(others, &conn.Glance{What: conn.ReadFile, Path: "/etc/hostname"})...)
 	if err = cmp.Or(err, h.Unread); err != nil {
 		return engine.Installation{}, err
@@ -291,7 +292,7 @@ func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.I
 	if found.Unit != "" && !found.HasMember() && (h.Process == nil || found.Member.ListenClientURLs == nil) {
 		found.Member = engine.MemberSpec{} // Container Linux's unit has a name for every host
 	}
-	if h.Next.hasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns
+	if h.Next.unit.HasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns
 		found.User, found.Group = "root", "root"
 		return found, nil
 	}
@@ -379,4 +380,20 @@ func (s Start) memberFile() string {
 		}
 	}
 	return ""
+}
+
+// addContainerOwner makes the user of a container the owner of its data, unless that is root, or owns the data already.
+// The process is asked first, since it has the host's number also for a user that only the image or the engine knows.
+func (h Host) addContainerOwner(ctx context.Context, r conn.Reader, found *engine.Installation) {
+	user, group := h.Next.containerOwner()
+	if p := h.Process; p != nil && p.Contained && p.User != "" {
+		user, group = p.User, p.Group
+	}
+	if user == "" || user == "root" || user == found.User || user == findUID(ctx, r, found.User) {
+		return
+	}
+	found.User, found.Group = user, group
+	if group == "" {
+		found.Group = "root" // as the engines choose
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // IsMasked reports whether a unit is masked, by this program or by systemctl mask. The files of
@@ -46,7 +47,7 @@ func readNext(ctx context.Context, r conn.Reader, u conn.Unit, unit string, more
 	if len(more) > 0 {
 		conn.LookAt(ctx, r, more...)
 	}
-	loaded, err := c.loadUnit(ctx, &editedFiles{fileCache: c.host})
+	loaded, err := c.loadUnit(ctx, c.host.With(nil))
 	loaded.Name, loaded.ActiveState, loaded.UnitFileState = unit, u.ActiveState, u.UnitFileState
 	return loaded, c.Start(), err
 }
@@ -54,7 +55,7 @@ func readNext(ctx context.Context, r conn.Reader, u conn.Unit, unit string, more
 // hidesStart reports whether systemd shows no settings of a masked unit, or those from before its
 // files changed.
 func hidesStart(u conn.Unit) bool {
-	mayHaveChanged := u.NeedDaemonReload || isGenerated(u.FragmentPath) // systemd does not watch Quadlet's drop-ins
+	mayHaveChanged := u.NeedDaemonReload || unitfiles.IsGenerated(u.FragmentPath) // systemd does not watch Quadlet's drop-ins
 	changedUnderMask := mayHaveChanged && IsMasked(u)
 	return TraitsOf(u.Name).IsUnit && (u.LoadState == "masked" || changedUnderMask)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // HasMember reports whether the settings are those of a cluster's member. Packages install
@@ -40,8 +41,8 @@ func (s Start) DataDirConflict(c engine.Cluster) string {
 // UserConflict says that etcd runs as another user than the one to whom playbooks give its
 // data; "" if it does not, or if this cannot be determined.
 func (s Start) UserConflict(ctx context.Context, r conn.Reader, c engine.Cluster) string {
-	if s.hasDynamicUser() {
-		return s.dynamicUserConflict(ctx, r, c)
+	if s.unit.HasDynamicUser() {
+		return dynamicUserConflict(ctx, r, s.unit.Last("DynamicUser"), c)
 	}
 	if user, _ := s.containerOwner(); user != "" {
 		return containerUserConflict(ctx, r, user, c)
@@ -69,13 +70,13 @@ func containerUserConflict(ctx context.Context, r conn.Reader, number string, c 
 
 // dynamicUserConflict is UserConflict for a unit with DynamicUser=. Its user does not exist while etcd
 // is stopped, which is when playbooks set the owner.
-func (s Start) dynamicUserConflict(ctx context.Context, r conn.Reader, c engine.Cluster) string {
+func dynamicUserConflict(ctx context.Context, r conn.Reader, dynamic unitfiles.Directive, c engine.Cluster) string {
 	users, err := r.ReadFile(ctx, "/etc/passwd")
 	if err != nil || strings.Trim(c.User, "0123456789") == "" || strings.Contains("\n"+string(users), "\n"+c.User+":") {
 		return ""
 	}
 	return fmt.Sprintf(`according to the inventory, the data belongs to the user %s%s, which does not exist while etcd is stopped (%s); with user = "root" and group = "root", systemd sets the owner`,
-		c.User, readFrom(c, "user"), s.unit.last("DynamicUser"))
+		c.User, readFrom(c, "user"), dynamic)
 }
 
 // readFrom says which host a value comes from that the inventory does not state; "" if it

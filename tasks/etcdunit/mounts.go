@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -22,32 +23,7 @@ func (s *Start) outsideUnit(file string) string {
 	if s.process != nil {
 		return cmp.Or(s.process.HostPath(file), file)
 	}
-	outside, longest := file, ""
-	for _, bind := range s.unit.listWords("BindPaths", "BindReadOnlyPaths") {
-		parts := strings.Split(strings.TrimPrefix(bind, "-"), ":")
-		if len(parts) < 2 {
-			continue
-		}
-		inside := path.Clean(parts[1])
-		if rest, ok := strings.CutPrefix(file+"/", inside+"/"); ok && len(inside) >= len(longest) {
-			outside, longest = path.Join(parts[0], rest), inside
-		}
-	}
-	return outside
-}
-
-// listWords returns the words of directives that share one list, which an empty value resets.
-func (f unitFiles) listWords(names ...string) (words []string) {
-	for _, set := range f.settings {
-		switch {
-		case set.Section != "Service" || !slices.Contains(names, set.Name):
-		case set.Value == "":
-			words = nil
-		default:
-			words = append(words, splitWords(set.Value)...)
-		}
-	}
-	return words
+	return s.unit.HostPath(file)
 }
 
 var (
@@ -70,7 +46,7 @@ func WhyEphemeral(ctx context.Context, r conn.Reader, u conn.Unit, p proc.Proces
 			if endsWithContainer && !start.keepsRoot(p) && !start.isMountedFromHost(ctx, r, f) {
 				return fmt.Sprintf("etcd runs in a container as %s, and its file %s is not on a host volume", p, f.Path)
 			}
-			if start.isInRuntimeDirectory(onHost) {
+			if start.unit.IsInRuntimeDirectory(onHost) {
 				return fmt.Sprintf("%s is in a directory that systemd removes (RuntimeDirectory=)", f.Path)
 			}
 		}
@@ -80,14 +56,14 @@ func WhyEphemeral(ctx context.Context, r conn.Reader, u conn.Unit, p proc.Proces
 
 // keepsRoot reports whether each start of a contained etcd gets the same root directory.
 func (s Start) keepsRoot(p proc.Process) bool {
-	if len(s.Argv) == 0 || (s.container != nil && s.run.stored == "") {
+	if len(s.Argv) == 0 || (s.container != nil && s.run.Stored == "") {
 		return false
 	}
 	_, isImage := s.Image()
 	if !isImage && s.ShowsAll() && p.PID == s.mainPID { // the unit starts etcd itself, as with RootDirectory=
 		return true
 	}
-	command := containerCommand(s.lastStep().argv)
+	command := cmdline.ContainerCommand(s.chain.LastStep().Argv)
 	return command != nil && !slices.Contains(command, "run")
 }
 
@@ -98,11 +74,15 @@ func (s Start) isMountedFromHost(ctx context.Context, r conn.Reader, f proc.File
 	return err == nil && f.Inode != 0 && info.Inode == f.Inode
 }
 
-func (s Start) isInRuntimeDirectory(file string) bool {
-	if slices.Contains([]string{"yes", "true", "on", "1"}, s.unit.last("RuntimeDirectoryPreserve").Value) {
-		return false
+// Origin returns the host's file behind one that etcd is given; "" if the host has none. isCopy says that etcd
+// does not see a file that is put in its place before it restarts.
+func (s Start) Origin(file string) (origin string, isCopy bool) {
+	if origin := s.unit.CredentialOrigin(file); origin != "" {
+		return origin, true
 	}
-	return slices.ContainsFunc(s.unit.listWords("RuntimeDirectory"), func(dir string) bool {
-		return strings.HasPrefix(file, path.Join("/run", dir)+"/")
-	})
+	if rest, ok := strings.CutPrefix(file, "/etc/ssl/certs/"); ok && s.Env["ETCD_SSL_DIR"] != "" && !s.InContainer() {
+		return path.Join(s.Env["ETCD_SSL_DIR"], rest), false // Container Linux's wrapper mounts it
+	}
+	origin = s.HostPath(file)
+	return origin, s.InContainer() && origin != "" && s.HostPath(path.Dir(file)) != path.Dir(origin)
 }

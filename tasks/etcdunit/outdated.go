@@ -12,6 +12,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // WhyOutdated returns what a restart of the active unit u, whose start s is, would bring into effect: one reason for
@@ -33,7 +35,7 @@ func (s Start) WhyOutdated(ctx context.Context, r conn.Reader, u conn.Unit) (rea
 		reasons = append(reasons, "the binary has been replaced")
 	}
 	ofSystemd := listUnitPaths(u)
-	for _, file := range lists.Without(lists.Union(ofSystemd, s.listSourcePaths()), "") {
+	for _, file := range lists.Without(lists.Union(ofSystemd, source.Paths(s.sources)), "") {
 		since := p.Began
 		if !slices.Contains(ofSystemd, file) {
 			since = since.Add(time.Second) // the unit's own scripts may write it at each start
@@ -56,5 +58,21 @@ func listUnitPaths(u conn.Unit) []string {
 		return nil
 	}
 	paths := append([]string{u.FragmentPath, path.Join("/etc/systemd/system", u.Name+".d")}, u.DropInPaths...)
-	return slices.DeleteFunc(paths, isGenerated)
+	return slices.DeleteFunc(paths, unitfiles.IsGenerated)
+}
+
+// WrittenSinceStart returns those of the host's files that were written after the etcd of the unit began; none if
+// that cannot be seen. One that is written within a second is taken for the work of the unit's own scripts.
+func (s Start) WrittenSinceStart(ctx context.Context, r conn.Reader, files ...string) (written []string) {
+	p, _ := s.readProcess(ctx, r, s.mainPID)
+	if p == nil || p.Began.IsZero() {
+		return nil
+	}
+	for _, file := range files {
+		// No restart would be later than a date in the future.
+		if info, err := conn.Follow(ctx, r, file); err == nil && info.MTime.After(p.Began.Add(time.Second)) && time.Until(info.MTime) < time.Minute {
+			written = append(written, file)
+		}
+	}
+	return written
 }

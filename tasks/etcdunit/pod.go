@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
@@ -35,7 +36,7 @@ func (p podFiles) read(ctx context.Context, r conn.Reader) (Start, error) {
 	if err != nil {
 		return Start{}, err
 	}
-	return readPodStart(ctx, r, p.Pod, source{p.Path(), string(text)})
+	return readPodStart(ctx, r, p.Pod, source.File{Path: p.Path(), Text: string(text)})
 }
 
 func (p podFiles) isManifest(path string) bool { return path == p.Path() }
@@ -43,17 +44,17 @@ func (p podFiles) isManifest(path string) bool { return path == p.Path() }
 func (p podFiles) isStaged() bool { return p.Staged }
 
 // readPodStart determines what etcd would start with from this manifest.
-func readPodStart(ctx context.Context, r conn.Reader, p staticpod.Pod, manifest source) (Start, error) {
-	m, err := staticpod.Parse(manifest.text)
-	s := startInContainer(r, m.Container(), []source{manifest})
+func readPodStart(ctx context.Context, r conn.Reader, p staticpod.Pod, manifest source.File) (Start, error) {
+	m, err := staticpod.Parse(manifest.Text)
+	s := startInContainer(r, m.Container(), []source.File{manifest})
 	s.declared = podFiles{p, m.Probes}
 	switch {
 	case p.File == "":
 		s.whyUnread = p.Path() + " is missing"
 	case err != nil:
-		s.whyUnread = fmt.Sprintf("%s is not a pod manifest: %v", manifest.path, err)
+		s.whyUnread = fmt.Sprintf("%s is not a pod manifest: %v", manifest.Path, err)
 	case s.Args == nil:
-		s.whyUnread = manifest.path + " starts etcd through a shell"
+		s.whyUnread = manifest.Path + " starts etcd through a shell"
 	default:
 		return s, s.readSettings(ctx)
 	}

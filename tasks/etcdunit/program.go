@@ -12,27 +12,19 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
-// lastStep returns the last process that is known: etcd, or a program that starts it.
-func (s Start) lastStep() process {
-	if len(s.chain.steps) == 0 {
-		return process{}
-	}
-	return s.chain.steps[len(s.chain.steps)-1].launched()
-}
-
 // etcdProgram returns the last program called etcd that the unit and its scripts start, which
 // may itself be a script. "" if there is none, or if etcd runs in a container.
 func (s Start) etcdProgram() string {
-	if s.container != nil || containerCommand(s.lastStep().argv) != nil {
+	if s.container != nil || cmdline.ContainerCommand(s.chain.LastStep().Argv) != nil {
 		return "" // only its image has it
 	}
-	for _, p := range slices.Backward(s.chain.steps) {
-		if program := path.Clean(p.launched().argv[0]); path.IsAbs(program) && path.Base(program) == "etcd" {
+	for _, p := range slices.Backward(s.chain.Steps) {
+		if program := path.Clean(p.Launched().Argv[0]); path.IsAbs(program) && path.Base(program) == "etcd" {
 			return program
 		}
 	}
@@ -45,18 +37,10 @@ func (s Start) binaryToAsk() string {
 	if program == "" {
 		return ""
 	}
-	if last := path.Clean(s.lastStep().argv[0]); proc.HasEtcdName(last) && slices.Contains(s.chain.binaries, last) {
+	if last := path.Clean(s.chain.LastStep().Argv[0]); proc.HasEtcdName(last) && slices.Contains(s.chain.Binaries, last) {
 		return last
 	}
 	return program
-}
-
-// isLauncher is etcdbinary.IsLauncher, which saves the round trip for a binary that was seen.
-func (s Start) isLauncher(ctx context.Context, r conn.Reader, program string) (bool, error) {
-	if slices.Contains(s.chain.binaries, program) {
-		return false, nil
-	}
-	return etcdbinary.IsLauncher(ctx, r, program)
 }
 
 // Program returns the path of etcd on the host, or else of the program that the unit starts
@@ -65,7 +49,7 @@ func (s Start) Program() string {
 	if len(s.Argv) == 0 {
 		return ""
 	}
-	return cmp.Or(s.etcdProgram(), s.chain.steps[0].launched().argv[0])
+	return cmp.Or(s.etcdProgram(), s.chain.Steps[0].Launched().Argv[0])
 }
 
 // User returns the user that etcd runs as; "" if this cannot be determined, as for a user that only an image knows.
@@ -79,9 +63,9 @@ func (s Start) User() string {
 	if user, _ := s.containerOwner(); user != "" {
 		return user
 	}
-	started := s.chain.steps[len(s.chain.steps)-1].withoutEnv()
-	switch set := s.unit.last("User"); {
-	case s.InContainer(), set.Value == "" && path.Base(started.argv[0]) != "etcd":
+	started := s.chain.Steps[len(s.chain.Steps)-1].WithoutEnv()
+	switch set := s.unit.Last("User"); {
+	case s.InContainer(), set.Value == "" && path.Base(started.Argv[0]) != "etcd":
 		return s.Env["ETCD_USER"] // of Container Linux's wrapper
 	case set.Value != "":
 		return set.Value
@@ -105,30 +89,13 @@ func (s Start) containerOwner() (user, group string) {
 // UserSetting returns the User= of the unit with its file and line, if it decides who has to own
 // the data; "" if etcd runs as root, in a container, or as a dynamic user.
 func (s Start) UserSetting() string {
-	set := s.unit.last("User")
+	set := s.unit.Last("User")
 	isRoot := set.Value == "" || set.Value == "root" || set.Value == "0"
 	hasSpecifier := strings.Contains(set.Value, "%")
-	if isRoot || hasSpecifier || s.InContainer() || s.hasDynamicUser() {
+	if isRoot || hasSpecifier || s.InContainer() || s.unit.HasDynamicUser() {
 		return ""
 	}
 	return set.String()
-}
-
-// hasDynamicUser reports whether systemd makes a user for each start, and gives it the data then.
-func (s Start) hasDynamicUser() bool {
-	return slices.Contains([]string{"yes", "true", "on", "1"}, strings.ToLower(s.unit.last("DynamicUser").Value))
-}
-
-// mentionsEtcd reports whether anything suggests that the unit runs etcd, or its program is not known.
-func (s Start) mentionsEtcd() bool {
-	for name := range s.Env {
-		if strings.HasPrefix(name, "ETCD_") {
-			return true
-		}
-	}
-	return s.chain.broken != "" || strings.Contains(s.chain.code, "etcd") || slices.ContainsFunc(s.chain.steps, func(p process) bool {
-		return slices.ContainsFunc(p.argv, func(w string) bool { return strings.Contains(w, "etcd") }) || strings.Contains(p.argv[0], unknown)
-	})
 }
 
 // missingScript prints what a unit needs and the host does not have: "user" if the user $1
@@ -156,26 +123,26 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	if s.declared != nil {
 		return s.declared.findObstacles(s), nil
 	}
-	if !s.mentionsEtcd() {
-		if p, _ := s.readProcess(ctx, r, s.mainPID); p != nil && len(s.writtenAfter(ctx, r, p.Began)) == 0 {
+	if !s.chain.MentionsEtcd(s.Env) {
+		if p, _ := s.readProcess(ctx, r, s.mainPID); p != nil && len(writtenAfter(ctx, r, s.sources, p.Began)) == 0 {
 			return nil, nil // these files have started etcd
 		}
 		return []string{fmt.Sprintf("the unit does not run etcd, but %s (%s)", s.Argv[0], s.whereStarted(s.Argv[0]))}, nil
 	}
-	oneshot, staysActive := s.unit.last("Type"), s.unit.last("RemainAfterExit")
+	oneshot, staysActive := s.unit.Last("Type"), s.unit.Last("RemainAfterExit")
 	if oneshot.Value == "oneshot" && !slices.Contains([]string{"yes", "true", "on", "1"}, staysActive.Value) {
 		obstacles = append(obstacles, fmt.Sprintf("the unit runs a one-shot command, not etcd (%s)", oneshot))
 	}
-	if s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "" {
+	if s.unit.Last("RootDirectory").Value != "" || s.unit.Last("RootImage").Value != "" {
 		return obstacles, nil // the unit's programs and users are not those of the host
 	}
-	user := s.unit.last("User")
+	user := s.unit.Last("User")
 	name := user.Value
-	if s.hasDynamicUser() || strings.Contains(name, "%") || strings.Trim(name, "0123456789") == "" {
+	if s.unit.HasDynamicUser() || strings.Contains(name, "%") || strings.Trim(name, "0123456789") == "" {
 		name = "" // systemd makes the user, or needs none of that name
 	}
-	search := cmp.Or(s.chain.steps[0].env["PATH"], SystemdPath)
-	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.programs()...), Brief: true})
+	search := cmp.Or(s.chain.Steps[0].Env["PATH"], SystemdPath)
+	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.chain.Programs(s.etcdProgram())...), Brief: true})
 	if errors.Is(err, engine.ErrImagined) {
 		// A plan can read files only.
 		result.Stdout, err = nil, nil
@@ -207,24 +174,35 @@ func isMissing(ctx context.Context, r conn.Reader, program string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// programs returns the programs that have to exist on the host, from the unit's to etcd.
-func (s Start) programs() (all []string) {
-	for _, p := range s.chain.steps {
-		all = append(all, p.argv[0], p.launched().argv[0])
-	}
-	return slices.DeleteFunc(lists.Union(all, []string{s.etcdProgram()}), func(p string) bool {
-		isRelative := strings.Contains(p, "/") && !path.IsAbs(p) // to where a script is by then
-		return p == "" || strings.Contains(p, unknown) || isRelative
-	})
-}
-
 // whereStarted returns the file and line that start a program.
 func (s Start) whereStarted(program string) string {
 	if at := s.locate(Setting{Name: program, Value: program}); at != "" {
 		return at
 	}
-	if exec := s.unit.last("ExecStart"); exec.Name != "" {
-		return fmt.Sprintf("%s:%d", exec.path, exec.Line)
+	if exec := s.unit.Last("ExecStart"); exec.Name != "" {
+		return fmt.Sprintf("%s:%d", exec.Path, exec.Line)
 	}
 	return "ExecStart= of the unit"
+}
+
+// PlainUser returns the user and the group of etcd, if they alone decide which files it may read.
+// user is "" if more does, or if this cannot be determined. group is "" for that of the user.
+func (s Start) PlainUser() (user, group string) {
+	more := []string{"SupplementaryGroups", "AmbientCapabilities", "BindPaths", "BindReadOnlyPaths", "ExecStartPre"}
+	hasMoreRights := slices.ContainsFunc(more, func(name string) bool { return s.unit.Last(name).Value != "" })
+	startsAsRoot := s.unit.Last("User").Value == "" && !s.InContainer() && !s.unit.HasDynamicUser()
+	wrapperSetsUser := startsAsRoot && s.Env["ETCD_USER"] != "" && s.User() != "root"
+	hasUser := s.UserSetting() != "" || wrapperSetsUser
+	if !hasUser || hasMoreRights {
+		return "", ""
+	}
+	return s.User(), s.unit.Last("Group").Value
+}
+
+// isLauncher is etcdbinary.IsLauncher, which saves the round trip for a binary that was seen.
+func (s Start) isLauncher(ctx context.Context, r conn.Reader, program string) (bool, error) {
+	if slices.Contains(s.chain.Binaries, program) {
+		return false, nil
+	}
+	return etcdbinary.IsLauncher(ctx, r, program)
 }

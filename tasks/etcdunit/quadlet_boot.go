@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/unittext"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // systemctl cannot enable a generated unit, and calls it "generated" whether a boot starts it or not. Quadlet enables
@@ -18,7 +18,7 @@ const quadletInstall = "[Install]\nWantedBy=multi-user.target\n"
 
 // findUnwantedQuadlet returns the .container file of a unit that nothing starts; "" for any other unit.
 func findUnwantedQuadlet(ctx context.Context, r conn.Reader, u conn.Unit) (containerFile string, err error) {
-	if !isGenerated(u.FragmentPath) {
+	if !unitfiles.IsGenerated(u.FragmentPath) {
 		return "", nil
 	}
 	text, err := r.ReadFile(ctx, u.FragmentPath)
@@ -28,8 +28,8 @@ func findUnwantedQuadlet(ctx context.Context, r conn.Reader, u conn.Unit) (conta
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", u.FragmentPath, err)
 	}
-	containerFile = findQuadletSource(u.FragmentPath, string(text))
-	if containerFile == "" || isInstalled(string(text)) {
+	containerFile = unitfiles.FindQuadletSource(u.FragmentPath, string(text))
+	if containerFile == "" || unitfiles.IsInstalled(string(text)) {
 		return "", nil
 	}
 	// Another unit may start it, such as that of its pod.
@@ -39,18 +39,6 @@ func findUnwantedQuadlet(ctx context.Context, r conn.Reader, u conn.Unit) (conta
 		return "", err
 	}
 	return containerFile, nil
-}
-
-// isInstalled reports whether the section [Install] of a unit lets another unit start it.
-func isInstalled(unit string) bool {
-	settings, _ := unittext.Parse(unit) // systemd skips lines that cannot be parsed
-	last := map[string]string{}
-	for _, s := range settings {
-		if s.Section == "Install" {
-			last[s.Name] = s.Value
-		}
-	}
-	return last["WantedBy"]+last["RequiredBy"]+last["UpheldBy"] != ""
 }
 
 // enableQuadlet lets each boot start a unit of Quadlet. isQuadlet is false for any other unit, which stays as it is.
@@ -63,7 +51,7 @@ func (n unitRunner) enableQuadlet(ctx context.Context, h conn.Host) (isQuadlet b
 		return false, err
 	}
 	file := c.quadlet.containerFile
-	if isInstalled(c.text(ctx, c.UnitFile())) {
+	if unitfiles.IsInstalled(c.text(ctx, c.UnitFile())) {
 		return true, nil
 	}
 	byHand := fmt.Errorf("%s is generated from %s, which cannot be edited to start it at boot; add WantedBy=multi-user.target to its section [Install] by hand", n, file)
@@ -74,7 +62,7 @@ func (n unitRunner) enableQuadlet(ctx context.Context, h conn.Host) (isQuadlet b
 	if _, err := c.regenerate(ctx, edits); err != nil {
 		return true, err
 	}
-	if !isInstalled(edits[c.UnitFile()]) {
+	if !unitfiles.IsInstalled(edits[c.UnitFile()]) {
 		return true, byHand
 	}
 	info, err := h.Stat(ctx, file)

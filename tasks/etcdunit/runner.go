@@ -6,6 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/compose"
+	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
 // Runner is what runs a member on a host: a unit of systemd, a static pod of kubelet, or a service of Docker
@@ -99,4 +100,16 @@ func (h runnersHost) Unit(ctx context.Context, name string) (conn.Unit, error) {
 
 func (h runnersHost) Journal(ctx context.Context, q conn.JournalQuery) ([]conn.JournalEntry, error) {
 	return RunnerOf(q.Unit).Log(ctx, h.Host, q)
+}
+
+// PutBack replaces a file of a unit by its kept original. Where there is no original with this text, as in a run of an
+// earlier release, it writes the text. So it does for a static pod, whose manifest changes only with its next start.
+func PutBack(ctx context.Context, h conn.Host, unit, original, file, text string, attr conn.Attr) error {
+	runner := RunnerOf(unit)
+	if _, isPod := runner.(podRunner); !isPod && original != "" {
+		if isBack, err := preserve.PutBack(ctx, h, original, text, file); isBack || err != nil {
+			return err
+		}
+	}
+	return runner.Write(ctx, h, file, text, attr)
 }

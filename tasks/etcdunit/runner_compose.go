@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/overlay"
 	"github.com/etcdplay/etcdplay/tasks/internal/compose"
 )
 
@@ -41,7 +42,7 @@ func (n composeRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, mor
 }
 
 func (n composeRunner) Edit(ctx context.Context, r conn.Reader, _ string) (*Configuration, error) {
-	c := &Configuration{host: newFileCache(r), unit: n.name, edits: map[string]string{}}
+	c := &Configuration{host: overlay.NewCache(r), unit: n.name, edits: map[string]string{}}
 	var err error
 	if c.systemd, err = r.Unit(ctx, n.name); errors.Is(err, conn.ErrNoUnit) {
 		return c, nil

@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/overlay"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
@@ -47,12 +49,12 @@ func (podRunner) Next(ctx context.Context, r conn.Reader, _ conn.Unit, more ...*
 	if err != nil {
 		return s, err
 	}
-	return readPodStart(ctx, r, p, source{p.File, p.Text})
+	return readPodStart(ctx, r, p, source.File{Path: p.File, Text: p.Text})
 }
 
 // Edit has the manifest of the next start under the name that kubelet reads, also while it is staged or parked.
 func (podRunner) Edit(ctx context.Context, r conn.Reader, _ string) (*Configuration, error) {
-	c := &Configuration{host: newFileCache(r), unit: engine.StaticPod, edits: map[string]string{}}
+	c := &Configuration{host: overlay.NewCache(r), unit: engine.StaticPod, edits: map[string]string{}}
 	var err error
 	if c.systemd, err = r.Unit(ctx, c.unit); errors.Is(err, conn.ErrNoUnit) {
 		return c, nil
@@ -64,8 +66,7 @@ func (podRunner) Edit(ctx context.Context, r conn.Reader, _ string) (*Configurat
 		return nil, err
 	}
 	c.declared = podFiles{Pod: p}
-	c.host.common[lookup{conn.ReadFile, p.Path()}] = &conn.Glance{What: conn.ReadFile, Path: p.Path(), Data: []byte(p.Text)}
-	c.host.common[lookup{conn.Stat, p.Path()}] = &conn.Glance{What: conn.Stat, Path: p.Path(), Info: p.Info}
+	c.host.Assume(p.Path(), p.Text, p.Info)
 	c.now, err = c.read(ctx, nil)
 	return c, err
 }
@@ -94,7 +95,7 @@ func (podRunner) Restart(ctx context.Context, h conn.Host, _ bool) error {
 // would be ready on an empty etcd.
 func startPod(ctx context.Context, h conn.Host, start func(staticpod.Pod, context.Context, conn.Host) error) error {
 	return withPod(ctx, h, func(p staticpod.Pod) error {
-		s, err := readPodStart(ctx, h, p, source{p.File, p.Text})
+		s, err := readPodStart(ctx, h, p, source.File{Path: p.File, Text: p.Text})
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // unitRunner is the Runner for the unit of systemd with this name.
@@ -139,3 +140,15 @@ func (n unitRunner) traits() Traits {
 		"started": {Seconds: 0.4, PerGiB: 1}, "restarted": {Seconds: 1.7, PerGiB: 1},
 	}}
 }
+
+// Environment returns the variables that a unit gives to its process: its own, overridden
+// by those of its environment files, without those of UnsetEnvironment=. A masked unit
+// has none.
+func Environment(ctx context.Context, r conn.Reader, u conn.Unit) (map[string]string, error) {
+	files, err := unitfiles.Read(ctx, r, u)
+	return files.Env, err
+}
+
+// Variables returns the variables in the text of an environment file, as systemd 254 and later read it. An older
+// systemd ignores the line after a comment that ends in a backslash, so only ReadProcess proves that etcd has a setting.
+func Variables(content string) map[string]string { return unitfiles.Variables(content) }

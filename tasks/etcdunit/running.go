@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/script"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -13,7 +15,7 @@ import (
 // line of its configuration file as that is now. Only for such a file is the host asked.
 func ReadProcess(ctx context.Context, r conn.Reader, p proc.Process) (Start, error) {
 	argv := append([]string{cmp.Or(p.Program.Path, p.Argv[0])}, p.Argv[1:]...)
-	s := Start{Argv: argv, Env: p.Env, Args: argv[1:], process: &p, chain: chain{host: r, steps: []process{{argv, p.Env}}}}
+	s := Start{Argv: argv, Env: p.Env, Args: argv[1:], process: &p, host: r, chain: script.Direct(cmdline.Process{Argv: argv, Env: p.Env})}
 	return s, s.readSettings(ctx)
 }
 

@@ -6,14 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
 )
 
 // Setting is one setting that etcd would start with.
@@ -47,16 +49,16 @@ func (s *Start) readSettings(ctx context.Context) error {
 	if !ok || file.Value == "" {
 		return nil
 	}
-	if spec := s.run.spec; spec != nil && spec.HostPath(file.Value) == "" {
+	if spec := s.run.Spec; spec != nil && spec.HostPath(file.Value) == "" {
 		file.At = s.locate(file)
-		s.whyUnread = cmp.Or(s.run.whyUnlocated(file.Value), fmt.Sprintf("the configuration file is not on a volume that the host shows (%s)", file))
+		s.whyUnread = cmp.Or(s.run.WhyUnlocated(file.Value), fmt.Sprintf("the configuration file is not on a volume that the host shows (%s)", file))
 		return nil
 	}
 	content, file, err := s.readConfig(ctx, file)
 	name := s.absolutePath(file.Value)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		s.whyUnread = fmt.Sprintf("the configuration file %s does not exist (%s)", strings.ReplaceAll(name, unknown, "?"), file)
+		s.whyUnread = fmt.Sprintf("the configuration file %s does not exist (%s)", strings.ReplaceAll(name, cmdline.Unknown, "?"), file)
 		return nil
 	case err != nil:
 		return fmt.Errorf("%s: %w", name, err)
@@ -66,7 +68,7 @@ func (s *Start) readSettings(ctx context.Context) error {
 		s.whyUnread = fmt.Sprintf("the configuration file %s (%s) cannot be read: %v", name, file, err)
 		return nil
 	}
-	s.sources = append(s.sources, source{name, string(content)})
+	s.sources = append(s.sources, source.File{Path: name, Text: string(content)})
 	s.settings = settings
 	s.settings["config-file"] = file
 	if s.hasKnownMounts() {
@@ -85,10 +87,11 @@ func (s *Start) hasKnownMounts() bool {
 // is removed.
 func (s *Start) useHostPaths() {
 	ofUnit := map[string]Setting{}
-	if len(s.chain.steps) > 1 && !s.hasKnownMounts() {
-		ofUnit = settingsOf(s.chain.steps[0].env, s.Argv[1:])
+	if len(s.chain.Steps) > 1 && !s.hasKnownMounts() {
+		ofUnit = settingsOf(s.chain.Steps[0].Env, s.Argv[1:])
 	}
 	s.defaultDataDir = ""
+	s.unlocated = map[string]string{}
 	if spec := s.container; spec != nil && s.settings["data-dir"].Value == "" {
 		s.defaultDataDir = spec.HostPath(cmp.Or(s.settings["name"].Value, "default") + ".etcd")
 	}
@@ -96,8 +99,8 @@ func (s *Start) useHostPaths() {
 		set, ok := ofUnit[flag]
 		if !ok {
 			set, ok = s.settings[flag]
-			s.run.noteUnlocated(flag, set.Value)
-			if !strings.Contains(set.Value, unknown) {
+			s.unlocated[flag] = s.run.WhyUnlocated(set.Value)
+			if !strings.Contains(set.Value, cmdline.Unknown) {
 				set.Value = s.onVolume(set.Value)
 			}
 		}
@@ -123,10 +126,10 @@ func settingsOf(env map[string]string, args []string) map[string]Setting {
 		if w == "--" {
 			break
 		}
-		if !isFlag(w) || flag == "" {
+		if !cmdline.IsFlag(w) || flag == "" {
 			continue
 		}
-		if !valued && i+1 < len(args) && !isFlag(args[i+1]) {
+		if !valued && i+1 < len(args) && !cmdline.IsFlag(args[i+1]) {
 			value, valued = args[i+1], true
 		}
 		if !valued {
@@ -137,32 +140,13 @@ func settingsOf(env map[string]string, args []string) map[string]Setting {
 	return all
 }
 
-// locate returns the file and line that set a setting: a line with its name, preferably
-// also with its value, in the file that takes precedence.
+// locate returns the file and line that set a setting, or else the process that has it.
 func (s *Start) locate(set Setting) string {
-	name := regexp.MustCompile(`(^|[^A-Za-z0-9_-])-{0,2}` + regexp.QuoteMeta(strings.TrimLeft(set.Name, "-")) + `($|[^A-Za-z0-9_-])`)
-	named := ""
-	for _, text := range slices.Backward(s.sources) {
-		if text.path == "" {
-			continue // the command of sh -c, which is in the unit
-		}
-		n := 0
-		for line := range strings.Lines(text.text) {
-			n++
-			if plain := strings.TrimSpace(line); plain == "" || plain[0] == '#' || plain[0] == ';' || !name.MatchString(line) {
-				continue
-			}
-			at := fmt.Sprintf("%s:%d", text.path, n)
-			if strings.Contains(line, cmp.Or(set.written, set.Value)) || (set.Value == "true" && !strings.Contains(line, "=")) {
-				return at
-			}
-			named = cmp.Or(named, at)
-		}
-	}
-	if s.process != nil && named == "" {
+	at := source.Locate(s.sources, set.Name, cmp.Or(set.written, set.Value), set.Value == "true")
+	if at == "" && s.process != nil {
 		return s.process.String()
 	}
-	return named
+	return at
 }
 
 // Setting returns the value that etcd would start with for a flag. If this cannot be
@@ -177,14 +161,14 @@ func (s Start) Setting(flag string) (set Setting, why string) {
 		set.At = s.locate(set)
 	}
 	switch {
-	case ok && strings.Contains(set.Value, unknown):
+	case ok && strings.Contains(set.Value, cmdline.Unknown):
 		return Setting{Flag: flag}, fmt.Sprintf("%s depends on the output of a command, in %s", set.Name, set.At)
-	case !ok && s.run.unlocated[flag] != "":
-		return Setting{Flag: flag}, s.run.unlocated[flag]
+	case !ok && s.unlocated[flag] != "":
+		return Setting{Flag: flag}, s.unlocated[flag]
 	case !ok && s.process != nil && s.process.Env == nil && s.settings["config-file"].Value == "":
 		return Setting{Flag: flag}, "the SSH user is not allowed to read the environment of " + s.process.String()
-	case !ok && s.hasUnknownArgs():
-		return Setting{Flag: flag}, "the arguments of etcd depend on the output of a command, in " + s.lastScript()
+	case !ok && cmdline.HasUnknownArgs(s.Args):
+		return Setting{Flag: flag}, "the arguments of etcd depend on the output of a command, in " + s.chain.LastScript()
 	}
 	return set, ""
 }
@@ -197,52 +181,30 @@ func (s Start) Value(flag string) string {
 
 // Unclear returns why the settings cannot be determined; "" if they can.
 func (s Start) Unclear() string {
-	if s.whyUnread == "" && s.chain.broken != "" {
-		return "the settings of etcd depend on a script that cannot be evaluated: " + s.chain.broken
+	if s.whyUnread == "" && s.chain.Broken != "" {
+		return "the settings of etcd depend on a script that cannot be evaluated: " + s.chain.Broken
 	}
 	return s.whyUnread
 }
 
-// hasUnknownArgs reports whether the output of a program becomes arguments other than the
-// value of a flag: they may be any flags.
-func (s Start) hasUnknownArgs() bool {
-	for i, w := range s.Args {
-		if w == unknown && (i == 0 || !strings.HasPrefix(s.Args[i-1], "-") || strings.Contains(s.Args[i-1], "=")) {
-			return true
-		}
-	}
-	return false
-}
-
-// takesOutput matches code that makes variables of the output of a program.
-var takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
-
 // ShowsAll reports whether etcd has no other settings than those of s. A program that is not etcd may add some.
 func (s Start) ShowsAll() bool {
 	switch {
-	case len(s.Argv) == 0 || s.whyUnread != "" || s.chain.broken != "": // the start was not followed up to etcd
+	case len(s.Argv) == 0 || s.whyUnread != "" || s.chain.Broken != "": // the start was not followed up to etcd
 		return false
-	case s.hasUnknownArgs() || takesOutput.MatchString(s.chain.code): // a script computes settings
+	case cmdline.HasUnknownArgs(s.Args) || s.chain.TakesOutput(): // a script computes settings
 		return false
-	case s.run.isPartial:
+	case s.run.IsPartial:
 		return false
 	case s.process != nil:
 		return s.process.Env != nil
 	}
-	return s.InContainer() || s.etcdProgram() != "" || strings.HasPrefix(path.Base(s.lastStep().argv[0]), "etcd")
+	return s.InContainer() || s.etcdProgram() != "" || strings.HasPrefix(path.Base(s.chain.LastStep().Argv[0]), "etcd")
 }
 
 // GuessesDataDir reports whether DataDir is a default or a relative path, which a script may have changed.
 func (s Start) GuessesDataDir() bool {
-	return !path.IsAbs(s.Value("data-dir")) && (len(s.chain.scripts) > 0 || !s.ShowsAll())
-}
-
-// lastScript returns the last script that runs before etcd.
-func (s Start) lastScript() string {
-	if n := len(s.chain.scripts); n > 0 && s.chain.scripts[n-1].path != "" {
-		return s.chain.scripts[n-1].path
-	}
-	return "ExecStart= of the unit"
+	return !path.IsAbs(s.Value("data-dir")) && (len(s.chain.Scripts) > 0 || !s.ShowsAll())
 }
 
 // DataDir returns the data directory as an absolute path. If no setting has it, it is etcd's
@@ -260,9 +222,9 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case dir.Value != "":
 		dir.Value = misread(s.outsideUnit(s.absolutePath(dir.Value)))
 		return dir, ""
-	case s.defaultDataDir != "" && !strings.Contains(s.defaultDataDir, unknown):
+	case s.defaultDataDir != "" && !strings.Contains(s.defaultDataDir, cmdline.Unknown):
 		return Setting{Flag: "data-dir", Value: s.defaultDataDir}, ""
-	case s.InContainer() || s.chain.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
+	case s.InContainer() || s.chain.Broken != "" || path.Base(s.chain.LastStep().Argv[0]) != "etcd":
 		return Setting{Flag: "data-dir"}, ""
 	}
 	return Setting{Flag: "data-dir", Value: s.outsideUnit(s.absolutePath(cmp.Or(s.Value("name"), "default") + ".etcd"))}, ""
@@ -308,3 +270,33 @@ func (s Start) Quota() int64 {
 	}
 	return n
 }
+
+func newSetting(flag, name, written string) Setting {
+	set := Setting{Flag: flag, Name: name, Value: spelling.Normalize(flag, written)}
+	if set.Value != written {
+		set.written = written
+	}
+	return set
+}
+
+// VariableOf returns the variable that sets a flag.
+func VariableOf(flag string) string { return spelling.VariableOf(flag) }
+
+// ForcesNewCluster returns the setting by which this start would force a new cluster,
+// which removes all other members; "" if none does. If this cannot be determined, why is
+// the reason, else "".
+func (s Start) ForcesNewCluster() (by, why string) {
+	set, why := s.Setting("force-new-cluster")
+	// A value that is neither true nor false keeps etcd from starting at all.
+	on, err := strconv.ParseBool(set.Value)
+	switch {
+	case why != "":
+		return "", why
+	case set.Name != "" && set.Value != "" && (on || err != nil):
+		return set.String(), ""
+	}
+	return "", s.whyMayForce
+}
+
+// Flags returns the names of all settings, sorted.
+func (s Start) Flags() []string { return slices.Sorted(maps.Keys(s.settings)) }

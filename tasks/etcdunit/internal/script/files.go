@@ -1,4 +1,4 @@
-package etcdunit
+package script
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
 
 // hostFiles gives a script read-only access to the files of a host.
@@ -23,7 +24,7 @@ type hostFiles struct {
 	conn.Reader
 	mu     sync.Mutex
 	err    error // of the host, not of a file
-	opened []source
+	opened []source.File
 }
 
 // readFile reads a file, and keeps its text.
@@ -32,7 +33,7 @@ func (h *hostFiles) readFile(ctx context.Context, name string) ([]byte, error) {
 	if err == nil {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.opened = lists.AppendNew(h.opened, source{name, string(content)})
+		h.opened = lists.AppendNew(h.opened, source.File{Path: name, Text: string(content)})
 	}
 	return content, err
 }
@@ -42,7 +43,7 @@ func resolvePath(ctx context.Context, name string) string {
 	if !path.IsAbs(name) {
 		name = path.Join(interp.HandlerCtx(ctx).Dir, name)
 	}
-	return path.Join("/", hostPaths(name))
+	return path.Join("/", HostPaths(name))
 }
 
 func (h *hostFiles) hostError() error {
@@ -79,7 +80,7 @@ func (discardedWrites) Write(p []byte) (int, error) { return len(p), nil }
 func (discardedWrites) Close() error                { return nil }
 
 func (h *hostFiles) stat(ctx context.Context, name string, _ bool) (fs.FileInfo, error) {
-	i, err := h.Stat(ctx, path.Join("/", hostPaths(name)))
+	i, err := h.Stat(ctx, path.Join("/", HostPaths(name)))
 	return fileInfo{i}, h.noteHostError(err)
 }
 
@@ -89,7 +90,7 @@ func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode
 }
 
 func (h *hostFiles) readDir(ctx context.Context, name string) (entries []fs.DirEntry, err error) {
-	infos, err := h.ReadDir(ctx, path.Join("/", hostPaths(name)))
+	infos, err := h.ReadDir(ctx, path.Join("/", HostPaths(name)))
 	for _, i := range infos {
 		entries = append(entries, fs.FileInfoToDirEntry(fileInfo{i}))
 	}

@@ -1,11 +1,17 @@
-package etcdunit
+// Package textedit finds where a text may have a setting, and proposes texts in which it is changed, added or removed.
+// It must not know hosts, or what reads the text. So a proposal may be wrong: the caller has to read each one, and
+// keep the first that changes this setting alone.
+package textedit
 
 import (
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
 )
 
 // form is how a text sets something.
@@ -17,28 +23,30 @@ const (
 	asKey                  // name: value, in YAML
 )
 
-// place is where a text may set something. Whether it does, only an edit can show: the
+// Place is where a text may set something. Whether it does, only an edit can show: the
 // name may be that of another program's option, or the place may be overridden.
-type place struct {
-	path, text string
-	form       form
-	name       [2]int // offsets of the name
-	value      [2]int // offsets of the value, without quotes
-	quote      string // around the value: `"`, `'`, or `\"` within another quote
-	section    string // of a configuration file; "" for its main part
-	isMapped   bool   // a key that is the name of a variable, as under environment: of a Compose file
-	glue       string // to write before a new value, if nothing separates it from the name
+type Place struct {
+	Path     string // as the caller has named the text
+	text     string
+	form     form
+	name     [2]int // offsets of the name
+	value    [2]int // offsets of the value, without quotes
+	quote    string // around the value: `"`, `'`, or `\"` within another quote
+	section  string // of a configuration file; "" for its main part
+	isMapped bool   // a key that is the name of a variable, as under environment: of a Compose file
+	glue     string // to write before a new value, if nothing separates it from the name
 }
 
-// findPlaces returns the places of a setting in a text: those of its variable first.
-func findPlaces(path, text, flag string, yaml bool) []place {
+// Find returns the places of a setting in a text: those of its variable first.
+func Find(path, text, flag string, yaml bool) []Place {
 	if yaml {
 		return findKeys(path, text, flag)
 	}
-	return append(findVariables(path, text, VariableOf(flag)), findFlags(path, text, flag)...)
+	return append(FindVariables(path, text, spelling.VariableOf(flag)), findFlags(path, text, flag)...)
 }
 
-func findVariables(path, text, name string) []place {
+// FindVariables returns the places of a variable in a text.
+func FindVariables(path, text, name string) []Place {
 	if !strings.Contains(text, name) { // much faster than the pattern
 		return nil
 	}
@@ -53,21 +61,21 @@ func findVariables(path, text, name string) []place {
 // nextItem is what separates two items of a list in YAML, in block or in flow style.
 const nextItem = `["']?[ \t]*\r?\n *- +|["'],\s*`
 
-func findFlags(path, text, flag string) []place {
+func findFlags(path, text, flag string) []Place {
 	if !strings.Contains(text, "-"+flag) { // much faster than the patterns
 		return nil
 	}
 	const blank = `[ \t]+|[ \t]*\\\r?\n[ \t]*`
 	all := findNames(path, text, asFlag, `(?:^|[\s"'=])(--?`+regexp.QuoteMeta(flag)+`)(=|`+blank+`)`)
 	for _, p := range findNames(path, text, asFlag, `(?:^|[\s"'])(--?`+regexp.QuoteMeta(flag)+`)(`+nextItem+`)`) {
-		if !isFlag(p.text[p.value[0]:p.value[1]]) {
+		if !cmdline.IsFlag(p.text[p.value[0]:p.value[1]]) {
 			all = append(all, p)
 		}
 	}
 	// Without a value, the flag means true.
 	for _, at := range regexp.MustCompile(`(?:^|[\s"'=])(--?`+regexp.QuoteMeta(flag)+`)(?:[\s"']|\\|$)`).FindAllStringSubmatchIndex(text, -1) {
 		if !isComment(text, at[2]) {
-			all = append(all, place{path: path, text: text, form: asFlag, name: [2]int{at[2], at[3]}, value: [2]int{at[3], at[3]}, glue: "="})
+			all = append(all, Place{Path: path, text: text, form: asFlag, name: [2]int{at[2], at[3]}, value: [2]int{at[3], at[3]}, glue: "="})
 		}
 	}
 	return all
@@ -75,12 +83,12 @@ func findFlags(path, text, flag string) []place {
 
 // findNames returns the places that a pattern finds, with the name as its first group, and
 // what separates it from the value as its second.
-func findNames(path, text string, f form, pattern string) (all []place) {
+func findNames(path, text string, f form, pattern string) (all []Place) {
 	for _, at := range regexp.MustCompile(`(?m)`+pattern).FindAllStringSubmatchIndex(text, -1) {
 		if isComment(text, at[2]) {
 			continue
 		}
-		p := place{path: path, text: text, form: f, name: [2]int{at[2], at[3]}}
+		p := Place{Path: path, text: text, form: f, name: [2]int{at[2], at[3]}}
 		if f == asKey && strings.HasSuffix(text[at[4]:at[5]], ":") {
 			p.glue = " "
 		}
@@ -155,9 +163,9 @@ func closingQuote(text, quote string) int {
 	return -1
 }
 
-// write returns the text with another value at this place, in each way in which it could
+// Write returns the text with another value at this place, in each way in which it could
 // be written there: with as few quotes and escapes as possible first.
-func (p place) write(value string) (texts []string) {
+func (p Place) Write(value string) (texts []string) {
 	return lists.Map(p.spell(value), func(written string) string { return p.text[:p.value[0]] + p.glue + written + p.text[p.value[1]:] })
 }
 
@@ -166,7 +174,7 @@ var (
 	escapedForShell = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
 )
 
-func (p place) spell(value string) []string {
+func (p Place) spell(value string) []string {
 	if p.isMapped { // Compose takes a dollar sign for the beginning of a variable
 		return p.spellYAML(strings.ReplaceAll(value, "$", "$$"))
 	}
@@ -185,3 +193,17 @@ func (p place) spell(value string) []string {
 	}
 	return lists.AppendNew(nil, forms...)
 }
+
+// reference is a value that consists of a variable alone, which may have a default.
+var reference = lazyregexp.New(`^\$\{?([A-Za-z_][A-Za-z0-9_]*)(?::?[-?][^}]*)?\}?$`)
+
+// Reference returns the variable that is the whole value at this place; "" if the value is anything else.
+func (p Place) Reference() string {
+	if name := reference.FindStringSubmatch(p.text[p.value[0]:p.value[1]]); name != nil {
+		return name[1]
+	}
+	return ""
+}
+
+// IsVariable reports whether the place has the form NAME=value.
+func (p Place) IsVariable() bool { return p.form == asVariable }

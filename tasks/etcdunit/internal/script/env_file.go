@@ -1,4 +1,4 @@
-package etcdunit
+package script
 
 import (
 	"maps"
@@ -6,12 +6,11 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 )
 
-// inlinedFile begins a value of --env-file that is the file's text, and not its name.
-const inlinedFile = "\uFFFA"
-
-// inlineEnvFiles turns `--env-file <(…)` into inlinedFile and the output of the commands. The interpreter would
+// inlineEnvFiles turns `--env-file <(…)` into cmdline.InlinedFile and the output of the commands. The interpreter would
 // pass the name of a pipe that nothing reads.
 func inlineEnvFiles(n syntax.Node) bool {
 	call, ok := n.(*syntax.CallExpr)
@@ -25,7 +24,7 @@ func inlineEnvFiles(n syntax.Node) bool {
 		isValue := before == "--env-file=" || (followsOption && last == 0)
 		if pipe, ok := word.Parts[last].(*syntax.ProcSubst); ok && isValue && pipe.Op == syntax.CmdIn {
 			output := &syntax.CmdSubst{Stmts: pipe.Stmts}
-			word.Parts[last] = &syntax.DblQuoted{Parts: []syntax.WordPart{&syntax.Lit{Value: inlinedFile}, output}}
+			word.Parts[last] = &syntax.DblQuoted{Parts: []syntax.WordPart{&syntax.Lit{Value: cmdline.InlinedFile}, output}}
 		}
 		followsOption = word.Lit() == "--env-file"
 	}

@@ -1,4 +1,4 @@
-package etcdunit
+package script
 
 import (
 	"slices"

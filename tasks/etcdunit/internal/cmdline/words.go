@@ -1,9 +1,8 @@
-package etcdunit
+package cmdline
 
 import (
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
@@ -11,26 +10,15 @@ const blanks = " \t\n\r"
 
 var variableName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// Variables returns the variables in the text of an environment file, as systemd 254 and later read it. An older
-// systemd ignores the line after a comment that ends in a backslash, so only ReadProcess proves that etcd has a setting.
-func Variables(content string) map[string]string {
-	variables, _ := unittext.ParseEnvironment(content, unittext.CommentEnds) // systemd tolerates these mistakes
-	env := map[string]string{}
-	for _, v := range variables {
-		env[v.Name] = v.Value
-	}
-	return env
-}
-
 var inBraces = lazyregexp.New(`\$\{([A-Za-z_][A-Za-z0-9_]*)\}`)
 
-// expandVariables expands variables in the words of a command as systemd does: a word
+// ExpandVariables expands variables in the words of a command as systemd does: a word
 // $NAME is split into words, ${NAME} stays within its word, and $$ is a dollar sign.
-func expandVariables(argv []string, env map[string]string) []string {
+func ExpandVariables(argv []string, env map[string]string) []string {
 	var out []string
 	for i, w := range argv {
 		if name, ok := strings.CutPrefix(w, "$"); ok && i > 0 && name != "" && !strings.ContainsAny(name, "${}") {
-			out = append(out, splitWords(env[name])...)
+			out = append(out, SplitWords(env[name])...)
 			continue
 		}
 		parts := strings.Split(w, "$$")
@@ -42,9 +30,9 @@ func expandVariables(argv []string, env map[string]string) []string {
 	return out
 }
 
-// splitWords splits the value of $NAME as systemd does: at blanks, with quotes and
+// SplitWords splits the value of $NAME as systemd does: at blanks, with quotes and
 // backslashes removed.
-func splitWords(value string) (all []string) {
+func SplitWords(value string) (all []string) {
 	var word []byte
 	quote, in := byte(0), false
 	for i := 0; i < len(value); i++ {

@@ -1,4 +1,4 @@
-package etcdunit
+package unitfiles
 
 import (
 	"cmp"
@@ -12,27 +12,39 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
 
 //go:embed quadlet_generator.sh
 var quadletScript string
 
-// generation is the result of one run of Quadlet's generator.
-type generation struct {
-	unit      string // its text; "" if none is generated
-	complaint string // why none is generated
+// Generation is the result of one run of Quadlet's generator.
+type Generation struct {
+	Unit      string // its text; "" if none is generated
+	Complaint string // why none is generated
+}
+
+// Generator runs Quadlet's generator for one .container file.
+type Generator struct {
+	containerFile string
+	generations   map[string]Generation // by the generator's input, since each costs a round trip
+}
+
+// NewGenerator returns the Generator for a .container file of one host.
+func NewGenerator(containerFile string) *Generator {
+	return &Generator{containerFile: containerFile, generations: map[string]Generation{}}
 }
 
 // generatorPrefix begins each message of the generator.
 var generatorPrefix = lazyregexp.New(`^quadlet-generator\[\d+\]: `)
 
-// generate returns what the host's generator makes of these files, together with the host's other files for
+// Generate returns what the host's generator makes of these files, together with the host's other files for
 // Quadlet. It changes nothing outside a temporary directory.
-func (q *quadlet) generate(ctx context.Context, r conn.Reader, unit string, files []source) (generation, error) {
+func (q *Generator) Generate(ctx context.Context, r conn.Reader, unit string, files []source.File) (Generation, error) {
 	var input strings.Builder
 	for _, f := range files {
-		input.WriteString("F " + f.path + "\n")
-		for line := range strings.Lines(f.text) {
+		input.WriteString("F " + f.Path + "\n")
+		for line := range strings.Lines(f.Text) {
 			input.WriteString("L " + strings.TrimSuffix(line, "\n") + "\n")
 		}
 	}
@@ -43,18 +55,18 @@ func (q *quadlet) generate(ctx context.Context, r conn.Reader, unit string, file
 	// The input has the files as a plan leaves them.
 	result, err := r.Query(ctx, conn.Command{Argv: argv, Stdin: []byte(input.String()), Unaffected: true})
 	if err != nil {
-		return generation{}, fmt.Errorf("running Quadlet's generator: %w", err)
+		return Generation{}, fmt.Errorf("running Quadlet's generator: %w", err)
 	}
-	g := generation{unit: string(result.Stdout)}
+	g := Generation{Unit: string(result.Stdout)}
 	if result.ExitCode != 0 || result.Truncated {
-		g = generation{complaint: q.findComplaint(result.Stderr)}
+		g = Generation{Complaint: q.findComplaint(result.Stderr)}
 	}
 	q.generations[input.String()] = g
 	return g, nil
 }
 
 // listDirs returns Quadlet's directories. Behind a symbolic link, the .container file is outside the usual ones.
-func (q *quadlet) listDirs() []string {
+func (q *Generator) listDirs() []string {
 	hasFile := func(dir string) bool { return strings.HasPrefix(q.containerFile, dir+"/") }
 	if slices.ContainsFunc(quadletDirs, hasFile) {
 		return quadletDirs
@@ -63,7 +75,7 @@ func (q *quadlet) listDirs() []string {
 }
 
 // findComplaint returns the generator's message about the .container file, or else its last one.
-func (q *quadlet) findComplaint(said []byte) string {
+func (q *Generator) findComplaint(said []byte) string {
 	complaint := prose.LastLine(said)
 	for line := range strings.Lines(string(said)) {
 		if strings.Contains(line, path.Base(q.containerFile)) {

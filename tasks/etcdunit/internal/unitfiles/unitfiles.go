@@ -1,4 +1,6 @@
-package etcdunit
+// Package unitfiles finds and reads the files of a systemd unit, including the sources of a unit that Quadlet generates.
+// It must not know etcd's settings, start scripts or edits.
+package unitfiles
 
 import (
 	"context"
@@ -13,53 +15,26 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
 
-// Environment returns the variables that a unit gives to its process: its own, overridden
-// by those of its environment files, without those of UnsetEnvironment=. A masked unit
-// has none.
-func Environment(ctx context.Context, r conn.Reader, u conn.Unit) (map[string]string, error) {
-	files, err := readUnitFiles(ctx, r, u)
-	return files.env, err
+// Unit is what the files of a unit say.
+type Unit struct {
+	Env      map[string]string // of the unit's process
+	Sources  []source.File     // the files that were read: unit file, drop-ins, environment files
+	Settings []Directive       // of unit file and drop-ins, in the order in which they take effect
+
+	IsGenerated bool
+	SourcePath  string   // from which the unit file is generated; "" if it does not say
+	Quadlet     []string // the files from which Quadlet generates it, which take its place in sources
 }
 
-// unitFiles is what the files of a unit say.
-type unitFiles struct {
-	env      map[string]string // see Environment
-	sources  []source          // the files that were read: unit file, drop-ins, environment files
-	settings []unitSetting     // of unit file and drop-ins, in the order in which they take effect
-
-	isGenerated bool
-	sourcePath  string   // from which the unit file is generated; "" if it does not say
-	quadlet     []string // the files from which Quadlet generates it, which take its place in sources
-}
-
-// unitSetting is a setting in a unit file or drop-in.
-type unitSetting struct {
-	unittext.Setting
-	path string
-}
-
-func (s unitSetting) String() string {
-	return fmt.Sprintf("%s=%s in %s:%d", s.Name, s.Value, s.path, s.Line)
-}
-
-// last returns the setting of section [Service] that takes effect if only one of its name can;
-// one without a name if there is none.
-func (f unitFiles) last(name string) (set unitSetting) {
-	for _, s := range f.settings {
-		if s.Section == "Service" && s.Name == name {
-			set = s
-		}
-	}
-	return set
-}
-
-// readUnitFiles reads the files of a unit. It makes the reads of more in the same round trip
+// Read reads the files of a unit. It makes the reads of more in the same round trip
 // to the host.
-func readUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (read unitFiles, err error) {
+func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (read Unit, err error) {
 	env := map[string]string{}
-	read.env = env
+	read.Env = env
 	if u.LoadState == "masked" {
 		conn.LookAt(ctx, r, more...)
 		return read, nil // its file is a link to /dev/null
@@ -88,18 +63,18 @@ func readUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, more ...*con
 		case f.Err != nil:
 			return read, fmt.Errorf("%s: %w", f.Path, f.Err)
 		case i < units:
-			if err := read.addSources(ctx, r, source{f.Path, text}); err != nil {
+			if err := read.addSources(ctx, r, source.File{Path: f.Path, Text: text}); err != nil {
 				return read, err
 			}
 			settings, _ := unittext.Parse(text) // systemd skips lines that cannot be parsed
 			for _, s := range settings {
-				read.settings = append(read.settings, unitSetting{s, f.Path})
+				read.Settings = append(read.Settings, Directive{s, f.Path})
 				if s.Name == "UnsetEnvironment" {
-					taken = append(taken, splitWords(s.Value)...)
+					taken = append(taken, cmdline.SplitWords(s.Value)...)
 				}
 			}
 		default:
-			read.sources = append(read.sources, source{f.Path, text})
+			read.Sources = append(read.Sources, source.File{Path: f.Path, Text: text})
 			maps.Copy(env, Variables(text))
 		}
 	}
@@ -111,18 +86,18 @@ func readUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, more ...*con
 
 // addSources adds a unit file or a drop-in. Quadlet writes its unit again at each reload, so only the files from which
 // it does that show where a setting is written, and when it was changed.
-func (f *unitFiles) addSources(ctx context.Context, r conn.Reader, file source) error {
-	if isGenerated(file.path) && !isDropin(file.path) {
-		f.isGenerated, f.sourcePath = true, findSourcePath(file.text)
+func (f *Unit) addSources(ctx context.Context, r conn.Reader, file source.File) error {
+	if IsGenerated(file.Path) && !IsDropin(file.Path) {
+		f.IsGenerated, f.SourcePath = true, findSourcePath(file.Text)
 	}
-	containerFile := findQuadletSource(file.path, file.text)
+	containerFile := FindQuadletSource(file.Path, file.Text)
 	if containerFile == "" {
-		f.sources = append(f.sources, file)
+		f.Sources = append(f.Sources, file)
 		return nil
 	}
-	files, err := readQuadletFiles(ctx, r, containerFile)
-	f.sources = append(f.sources, files...)
-	f.quadlet = lists.Map(files, func(s source) string { return s.path })
+	files, err := ReadQuadletFiles(ctx, r, containerFile)
+	f.Sources = append(f.Sources, files...)
+	f.Quadlet = lists.Map(files, func(s source.File) string { return s.Path })
 	return err
 }
 
@@ -151,4 +126,14 @@ func matchingFiles(ctx context.Context, r conn.Reader, pattern string) (files []
 		}
 	}
 	return files, nil
+}
+
+// Variables returns the variables in the text of an environment file.
+func Variables(content string) map[string]string {
+	variables, _ := unittext.ParseEnvironment(content, unittext.CommentEnds) // systemd tolerates these mistakes
+	env := map[string]string{}
+	for _, v := range variables {
+		env[v.Name] = v.Value
+	}
+	return env
 }

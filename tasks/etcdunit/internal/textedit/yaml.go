@@ -1,7 +1,6 @@
-package etcdunit
+package textedit
 
 import (
-	"context"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -10,31 +9,12 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
 )
 
-// keyOf returns the key of a flag in a configuration file, and the section that it is in;
-// "" for a key of the file itself. It is the inverse of flagOf.
-func keyOf(flag string) (section, key string) {
-	if flag == catchUpFlag {
-		return "", catchUpKey
-	}
-	section, key = "client-transport-security", flag
-	if rest, ok := strings.CutPrefix(flag, "peer-"); ok {
-		section, key = "peer-transport-security", rest
-	}
-	if allowed := strings.TrimPrefix(strings.TrimPrefix(key, "client-"), "cert-"); strings.HasPrefix(allowed, "allowed-") {
-		key = allowed
-	}
-	known := []string{"cert-file", "key-file", "client-cert-file", "client-key-file", "client-cert-auth", "trusted-ca-file", "auto-tls", "skip-client-san-verification"}
-	if slices.Contains(known, key) || strings.HasPrefix(key, "allowed-") {
-		return section, key
-	}
-	return "", flag
-}
-
 // findKeys returns the places of a setting in a configuration file.
-func findKeys(path, text, flag string) (all []place) {
-	section, key := keyOf(flag)
+func findKeys(path, text, flag string) (all []Place) {
+	section, key := spelling.KeyOf(flag)
 	from, to := 0, len(text)
 	if section != "" {
 		at := regexp.MustCompile(`(?im)^["']?` + section + `["']?[ \t]*:`).FindStringIndex(text)
@@ -50,18 +30,6 @@ func findKeys(path, text, flag string) (all []place) {
 		}
 	}
 	return all
-}
-
-// addSection adds a setting to a configuration file that does not have its section yet.
-func (c *Configuration) addSection(ctx context.Context, flag, value string) (bool, error) {
-	section, key := keyOf(flag)
-	file := c.configFile()
-	if file == "" || section == "" || c.isPackaged(ctx, file) {
-		return false, nil
-	}
-	text := c.wholeLines(ctx, file)
-	done, _, err := c.try(ctx, file, text+section+":\n  "+key+": "+place{form: asKey, text: key, name: [2]int{0, len(key)}, section: section}.spell(value)[0]+"\n", flag, value)
-	return done, err
 }
 
 // blockLength returns the length of a YAML value of several lines: all lines that are
@@ -85,9 +53,9 @@ func blockLength(text string, from int) int {
 
 // spellYAML writes a value for YAML. Where etcd wants text, a number needs quotes; a list has
 // its items in brackets.
-func (p place) spellYAML(value string) []string {
+func (p Place) spellYAML(value string) []string {
 	quoted, _ := json.Marshal(value) // every text can be encoded
-	kind := etcdflags.KindOf(flagOf(p.section, strings.ToLower(strings.Trim(p.text[p.name[0]:p.name[1]], `"'`))))
+	kind := etcdflags.KindOf(spelling.FlagOf(p.section, strings.ToLower(strings.Trim(p.text[p.name[0]:p.name[1]], `"'`))))
 	if kind == etcdflags.List && p.quote == "" {
 		items, _ := json.Marshal(strings.Split(value, ",")) // likewise
 		return []string{string(items)}

@@ -1,4 +1,4 @@
-package etcdunit
+package dockerrun
 
 import (
 	"context"
@@ -8,35 +8,36 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
 )
 
 // readStored is readRun for a unit that starts a container which exists already, as kolla's does with
 // `docker start -a etcd`. Only the engine has its settings, so they can be read, but not edited.
-func (s *Start) readStored(ctx context.Context, command []string) error {
+func (s *reading) readStored(ctx context.Context, command []string) error {
 	client, name := container.Engine(command[0]), findStartedName(command)
 	if name == "" || s.usesOtherEngine(client) {
-		s.whyUnread = strings.Join(command[:min(2, len(command))], " ") + " does not show the settings of its container"
+		s.WhyUnread = strings.Join(command[:min(2, len(command))], " ") + " does not show the settings of its container"
 		return nil
 	}
-	found, err := client.Inspect(ctx, briefReader{s.chain.host}, name)
+	found, err := client.Inspect(ctx, briefReader{s.host}, name)
 	if _, isOfEngine := errors.AsType[*container.EngineError](err); isOfEngine {
-		s.whyUnread = fmt.Sprintf("only %s has the settings of the container %s, and %v", path.Base(command[0]), name, err)
+		s.WhyUnread = fmt.Sprintf("only %s has the settings of the container %s, and %v", path.Base(command[0]), name, err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if len(found) == 0 {
-		s.whyUnread = fmt.Sprintf("the unit starts the container %s, which does not exist", name)
+		s.WhyUnread = fmt.Sprintf("the unit starts the container %s, which does not exist", name)
 		return nil
 	}
 	spec := found[0].Spec
-	etcd := process{spec.Argv(), spec.Env}.launched()
-	s.run.spec, s.run.stored = &spec, name
-	s.Env, s.Args = etcd.env, etcd.argv[1:]
-	if s.whyUnread = whyHidden(spec, etcd); s.whyUnread == "" {
-		s.container = &spec
+	etcd := cmdline.Process{Argv: spec.Argv(), Env: spec.Env}.Launched()
+	s.Spec, s.Stored = &spec, name
+	s.Etcd = etcd
+	if s.WhyUnread = whyHidden(spec, etcd); s.WhyUnread == "" {
+		s.IsComplete = true
 	}
 	return nil
 }
@@ -51,7 +52,7 @@ func findStartedName(command []string) string {
 		return ""
 	}
 	names := slices.DeleteFunc(slices.Clone(args[1:]), func(w string) bool { return strings.HasPrefix(w, "-") })
-	if len(names) != 1 || strings.Contains(names[0], unknown) {
+	if len(names) != 1 || strings.Contains(names[0], cmdline.Unknown) {
 		return ""
 	}
 	return names[0]

@@ -1,10 +1,12 @@
-package etcdunit
+package script
 
 import (
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
 
 // execution is what the interpreter has done in the scripts of a chain.
@@ -17,10 +19,10 @@ type execution struct {
 // first line in which the output of a program decides something; nothing if there is no such line. If output has
 // no part in a branch or loop, and the interpreter has come to it, it has followed it as the host will. Then only
 // the values that it has left are uncertain.
-func (c execution) findUncertain(texts []source) (uncertain []source, at string) {
+func (c execution) findUncertain(texts []source.File) (uncertain []source.File, at string) {
 	printed := printedNames{}
 	for _, s := range texts {
-		file, err := syntax.NewParser().Parse(strings.NewReader(s.text), s.path)
+		file, err := syntax.NewParser().Parse(strings.NewReader(s.Text), s.Path)
 		if err != nil {
 			uncertain = append(uncertain, s) // a file of data
 			continue
@@ -28,10 +30,10 @@ func (c execution) findUncertain(texts []source) (uncertain []source, at string)
 		var text strings.Builder
 		copied, last, reached := 0, c.findLastCall(file), true
 		for _, stmt := range file.Stmts {
-			begin, end := int(stmt.Pos().Offset()), min(int(stmt.End().Offset()), len(s.text))
+			begin, end := int(stmt.Pos().Offset()), min(int(stmt.End().Offset()), len(s.Text))
 			if !printed.hasOutput(stmt) {
 				if reached && isBranch(stmt) && copied <= begin && begin < end {
-					text.WriteString(s.text[copied:begin] + c.listValues(stmt) + strings.Repeat("\n", strings.Count(s.text[begin:end], "\n")))
+					text.WriteString(s.Text[copied:begin] + c.listValues(stmt) + strings.Repeat("\n", strings.Count(s.Text[begin:end], "\n")))
 					copied = end
 				}
 				continue
@@ -40,11 +42,11 @@ func (c execution) findUncertain(texts []source) (uncertain []source, at string)
 			printed.addNames(stmt)
 			for n := range syntax.Preorder(stmt) {
 				if at == "" && printed.decides(n) {
-					at = s.nameLine(int(n.Pos().Line()))
+					at = s.NameLine(int(n.Pos().Line()))
 				}
 			}
 		}
-		uncertain = append(uncertain, source{s.path, text.String() + s.text[copied:]})
+		uncertain = append(uncertain, source.File{Path: s.Path, Text: text.String() + s.Text[copied:]})
 	}
 	if at == "" {
 		return nil, ""

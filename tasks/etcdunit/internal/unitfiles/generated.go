@@ -1,4 +1,4 @@
-package etcdunit
+package unitfiles
 
 import (
 	"strings"
@@ -6,11 +6,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 )
 
-// generatorDir has the units that systemd's generators write at each boot and reload. Two more directories have
+// GeneratorDir has the units that systemd's generators write at each boot and reload. Two more directories have
 // the same name with a suffix.
-const generatorDir = "/run/systemd/generator"
+const GeneratorDir = "/run/systemd/generator"
 
-func isGenerated(unitFile string) bool { return strings.HasPrefix(unitFile, generatorDir) }
+// IsGenerated reports whether a generator of systemd has written a unit file.
+func IsGenerated(unitFile string) bool { return strings.HasPrefix(unitFile, GeneratorDir) }
 
 // findSourcePath returns SourcePath= in the text of a unit; "" if it has none.
 func findSourcePath(unit string) (source string) {

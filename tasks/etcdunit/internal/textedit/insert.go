@@ -1,4 +1,4 @@
-package etcdunit
+package textedit
 
 import (
 	"slices"
@@ -8,11 +8,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
 )
 
-// insert returns the text with a new setting after this place, in the same form: on a line
+// Insert returns the text with a new setting after this place, in the same form: on a line
 // of its own if this one has its own line, else as the next word.
-func (p place) insert(flag, value string) (texts []string) {
+func (p Place) Insert(flag, value string) (texts []string) {
 	begin, end, gap := p.word()
 	if line, whole := p.line(); whole {
 		begin, end, gap = line[0], line[1], "\n"
@@ -25,14 +26,14 @@ func (p place) insert(flag, value string) (texts []string) {
 		texts = append(texts, p.text[:end]+gap+p.text[begin:p.name[0]]+written+p.text[end:])
 	}
 	if item, ok := p.flowItem(); ok {
-		setting := map[form]string{asVariable: VariableOf(flag), asFlag: "--" + flag}[p.form] + "=" + strings.ReplaceAll(value, "$", "$$")
+		setting := map[form]string{asVariable: spelling.VariableOf(flag), asFlag: "--" + flag}[p.form] + "=" + strings.ReplaceAll(value, "$", "$$")
 		texts = slices.Insert(texts, 0, p.text[:item[1]]+", "+strconv.Quote(setting)+p.text[item[1]:])
 	}
 	return texts
 }
 
 // flowItem returns the offsets of the setting with its quotes, if it is in a list of YAML that has brackets and commas.
-func (p place) flowItem() (at [2]int, ok bool) {
+func (p Place) flowItem() (at [2]int, ok bool) {
 	at = [2]int{p.name[0] - 1, p.value[1] + 1}
 	if p.form == asKey || at[0] < 0 || at[1] > len(p.text) {
 		return at, false
@@ -42,24 +43,24 @@ func (p place) flowItem() (at [2]int, ok bool) {
 	return at, isQuoted && (strings.HasSuffix(before, "[") || strings.HasSuffix(before, ","))
 }
 
-// rename returns the text with another setting in this place. same means that it has the same
+// Rename returns the text with another setting in this place. same means that it has the same
 // value, which may then stay as it is written, such as a reference to a variable.
-func (p place) rename(flag, value string, same bool) (texts []string) {
+func (p Place) Rename(flag, value string, same bool) (texts []string) {
 	return lists.Map(p.writeOther(flag, value, p.text[p.value[1]:], same), func(written string) string { return p.text[:p.name[0]] + written })
 }
 
 // writeOther returns another setting in the form of this one, from its name on, in each way in
 // which its value could be written: first as here, if it is the same. after is what follows the
 // value.
-func (p place) writeOther(flag, value, after string, same bool) (texts []string) {
-	section, key := keyOf(flag)
+func (p Place) writeOther(flag, value, after string, same bool) (texts []string) {
+	section, key := spelling.KeyOf(flag)
 	if p.isMapped {
-		section, key = "", VariableOf(flag)
+		section, key = "", spelling.VariableOf(flag)
 	}
 	if p.form == asKey && section != p.section {
 		return nil
 	}
-	name := map[form]string{asVariable: VariableOf(flag), asFlag: strings.Repeat("-", p.dashes()) + flag, asKey: key}[p.form]
+	name := map[form]string{asVariable: spelling.VariableOf(flag), asFlag: strings.Repeat("-", p.dashes()) + flag, asKey: key}[p.form]
 	if old := p.text[p.name[0]:p.name[1]]; p.form == asKey && strings.ContainsAny(old[:1], `"'`) {
 		name = old[:1] + key + old[:1]
 	}
@@ -70,15 +71,15 @@ func (p place) writeOther(flag, value, after string, same bool) (texts []string)
 	if p.form == asKey && !p.isMapped && etcdflags.KindOf(flag) != etcdflags.Text { // in quotes, etcd would refuse a number, a truth value or a list
 		glue, after, p.quote = strings.TrimSuffix(glue, p.quote), strings.TrimPrefix(after, p.quote), ""
 	}
-	values := (place{form: p.form, quote: p.quote, text: name, name: [2]int{0, len(name)}, section: section, isMapped: p.isMapped}).spell(value)
+	values := (Place{form: p.form, quote: p.quote, text: name, name: [2]int{0, len(name)}, section: section, isMapped: p.isMapped}).spell(value)
 	if same {
 		values = append([]string{p.text[p.value[0]:p.value[1]]}, values...)
 	}
 	return lists.Map(values, func(written string) string { return name + glue + written + after })
 }
 
-// remove returns the text without this setting.
-func (p place) remove() string {
+// Remove returns the text without this setting.
+func (p Place) Remove() string {
 	if line, whole := p.line(); whole {
 		rest := p.text[line[1]:]
 		for _, end := range []string{"\r\n", "\n"} {
@@ -111,14 +112,14 @@ var itemGap = lazyregexp.New(`(?:` + nextItem + `)["']?`)
 // variableOption matches the option with which a container gets the variable that follows. The two are one setting.
 var variableOption = lazyregexp.New(`\s((?:-e|--env)(?:=|[ \t]+)["']?)$`)
 
-func (p place) dashes() int {
+func (p Place) dashes() int {
 	name := p.text[p.name[0]:p.name[1]]
 	return len(name) - len(strings.TrimLeft(name, "-"))
 }
 
 // word returns the offsets of the word with the name and the value, and the wordGap before
 // it, which may go over a continued line.
-func (p place) word() (begin, end int, gap string) {
+func (p Place) word() (begin, end int, gap string) {
 	begin, end = p.name[0], p.value[1]+len(p.quote)
 	for _, quote := range []string{`\"`, `"`, `'`} { // around name and value
 		if strings.HasSuffix(p.text[:begin], quote) && strings.HasPrefix(p.text[end:], quote) && p.opensWord(begin-len(quote)) {
@@ -140,7 +141,7 @@ func (p place) word() (begin, end int, gap string) {
 }
 
 // opensWord reports whether a quote at this offset is the beginning of a word.
-func (p place) opensWord(at int) bool {
+func (p Place) opensWord(at int) bool {
 	return at == 0 || strings.ContainsRune(" \t\n=", rune(p.text[at-1]))
 }
 
@@ -152,7 +153,7 @@ var beforeItem = lazyregexp.New(`^ *- +["']?$`)
 // line returns the offsets of the lines with name and value, without the last line end.
 // whole reports whether they have nothing else, so that a setting can be added or removed
 // as a line.
-func (p place) line() (at [2]int, whole bool) {
+func (p Place) line() (at [2]int, whole bool) {
 	at[0] = strings.LastIndexByte(p.text[:p.name[0]], '\n') + 1
 	at[1] = p.value[1] + len(p.quote)
 	rest := p.text[at[1]:]
