@@ -61,7 +61,7 @@ var layers = []layer{
 	{path: "engine/internal/managed", ours: []string{"engine", "engine/conn"}},
 	{path: "engine/internal/history", ours: append(andContract("evaluate", "managed", "outcome"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/lease", ours: append(andContract("evaluate", "history", "outcome"), "engine/journal"), others: engineLibraries},
-	{path: "engine/internal/planner", ours: andContract("evaluate", "history", "managed", "observe", "outcome"), others: engineLibraries},
+	{path: "engine/internal/planner", ours: append(andContract("evaluate", "history", "managed", "observe", "outcome"), "engine/etcdflags"), others: engineLibraries},
 	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "managed", "outcome", "planner"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/redact", ours: andContract("planner"), others: engineLibraries},
 	{path: "engine/internal"}, // a new package there needs a row of its own

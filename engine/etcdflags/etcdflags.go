@@ -1,5 +1,5 @@
 // Package etcdflags knows which command line flags each release of etcd has. It is a
-// fixed table: it must not run etcd or read files. Begin with Has, Advice and Translate.
+// fixed table: it must not run etcd or read files. Begin with Has, Effective, Advice and Translate.
 package etcdflags
 
 import (

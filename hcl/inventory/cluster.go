@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
@@ -116,7 +117,7 @@ func withDefaults(c engine.Cluster) engine.Cluster {
 	}
 	c.Unit = cmp.Or(c.Unit, unit)
 	c.DataDir, c.DataDirAssumed = cmp.Or(c.DataDir, dataDir), c.DataDir == ""
-	c.Token = cmp.Or(c.Token, "etcd-cluster")
+	c.Token = cmp.Or(c.Token, etcdflags.DefaultToken)
 	c.Scheme = cmp.Or(c.Scheme, "http")
 	c.Dropin = cmp.Or(c.Dropin, "20-clct-etcd-member.conf")
 	c.EnvFile = cmp.Or(c.EnvFile, "/etc/default/etcd")

@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -157,7 +158,7 @@ func renameLike(from, to engine.HostSpec, value string, numbered bool) string {
 	for _, names := range [][2]string{{from.Member.Name, to.Member.Name}, {from.Name, to.Name}} {
 		m := model{host: engine.HostSpec{Name: names[0]}}
 		renamed, ok := m.rename(engine.HostSpec{Name: names[1]}, value)
-		if ok && names[0] != "etcd" && names[0] != "default" { // which are words of the usual names
+		if ok && names[0] != "etcd" && names[0] != etcdflags.DefaultName { // which are words of the usual names
 			return renamed
 		}
 	}

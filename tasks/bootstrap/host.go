@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
@@ -96,7 +97,7 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 	taken := s.checkAddresses(ctx, l.Host, a)
 	if u.ActiveState == "active" && s.Data {
 		taken = slices.DeleteFunc(taken, func(u string) bool { return slices.Contains(a.Peers, u) })
-		s.Untouched = servesUntouchedCluster(ctx, l.Host.Dial, append(taken, packageClientURL))
+		s.Untouched = servesUntouchedCluster(ctx, l.Host.Dial, append(taken, etcdflags.DefaultClientURL))
 	}
 	s.Ready = len(s.Why) == 0
 	return s, ctx.Err()

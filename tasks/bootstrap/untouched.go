@@ -10,10 +10,6 @@ import (
 	"google.golang.org/grpc"
 )
 
-// packageClientURL is the client URL of an etcd that was installed from a package and not
-// configured.
-const packageClientURL = "http://localhost:2379"
-
 // servesUntouchedCluster reports whether one of these client URLs belongs to a cluster that
 // the installation of a package created: a single member with the peer URL localhost, and
 // without any data. It is false if that cannot be determined.

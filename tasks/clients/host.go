@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -84,7 +85,7 @@ func (h *host) readMember(ctx context.Context, l engine.Look) error {
 	if start.InContainer() && !etcdunit.TraitsOf(u.Name).HasHostNetwork {
 		h.etcd = "container"
 	}
-	for flag, fallback := range map[string]string{"listen-client-urls": "http://localhost:2379", "listen-client-http-urls": ""} {
+	for _, flag := range []string{"listen-client-urls", "listen-client-http-urls"} {
 		value := running[flag]
 		if !isShown {
 			set, unclear := start.Setting(flag)
@@ -93,7 +94,7 @@ func (h *host) readMember(ctx context.Context, l engine.Look) error {
 			}
 			value = set.Value
 		}
-		h.addURLs(cmp.Or(value, fallback))
+		h.addURLs(cmp.Or(value, etcdflags.Default(flag)))
 	}
 	return nil
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -67,13 +69,15 @@ func locateConflict(start etcdunit.Start, changed []string) string {
 }
 
 func findElectionConflict(get valueOf) string {
-	milliseconds := func(flag string, otherwise int64) int64 {
+	milliseconds := func(flag string, otherwise time.Duration) int64 {
 		if n, err := strconv.ParseInt(get(flag), 10, 64); err == nil {
 			return n
 		}
-		return otherwise // etcd's default
+		return otherwise.Milliseconds()
 	}
-	switch heartbeat, election := milliseconds("heartbeat-interval", 100), milliseconds("election-timeout", 1000); {
+	heartbeat := milliseconds("heartbeat-interval", etcdflags.DefaultHeartbeat)
+	election := milliseconds("election-timeout", etcdflags.DefaultElection)
+	switch {
 	case heartbeat <= 0 || election <= 0:
 		return "heartbeat-interval and election-timeout must be above 0"
 	case 5*heartbeat > election:

@@ -110,7 +110,7 @@ func knownName(ctx context.Context, r conn.Reader, list, name string) string {
 // host, also in paths: certificates often have the host's name.
 func (a args) renamer(l engine.Look, m model) func(string) string {
 	to := map[string]string{m.host: l.Host.Name()}
-	if name, ok := m.conf.Value("name"); ok && !slices.Contains([]string{"etcd", "default"}, name) {
+	if name, ok := m.conf.Value("name"); ok && !slices.Contains([]string{"etcd", etcdflags.DefaultName}, name) {
 		to[name] = a.Member.Name
 	}
 	there := l.Cluster.On(m.host)
@@ -208,7 +208,7 @@ func readsFile(c *etcdunit.Configuration) bool {
 // isShared reports whether all members should have the same value of a flag: it is one of
 // etcd's, and does not belong to the membership.
 func isShared(flag string) bool {
-	_, membership := defaults[flag]
+	membership := slices.Contains(impliedFlags, flag)
 	if membership || strings.HasPrefix(flag, "discovery") || flag == "initial-cluster" || flag == "force-new-cluster" {
 		return false
 	}

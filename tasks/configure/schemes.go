@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -19,7 +20,7 @@ func (a args) withSchemes(get valueOf) args {
 	change := func(keepsHTTP bool, flags ...string) {
 		for _, flag := range flags {
 			var urls []string
-			for _, u := range splitList(cmp.Or(get(flag), defaults[flag])) {
+			for _, u := range splitList(cmp.Or(get(flag), etcdflags.Default(flag))) {
 				if keepsHTTP {
 					urls = lists.AppendNew(urls, u)
 				}

@@ -20,15 +20,18 @@ import (
 // setting is a setting that the member needs. An empty value removes it.
 type setting struct{ flag, value string }
 
-// defaults are etcd's own values of settings that belong to the membership.
-var defaults = map[string]string{
-	"name":                        "default",
-	"listen-peer-urls":            "http://localhost:2380",
-	"listen-client-urls":          "http://localhost:2379",
-	"initial-advertise-peer-urls": "http://localhost:2380",
-	"advertise-client-urls":       "http://localhost:2379",
-	"initial-cluster-state":       "new",
-	"initial-cluster-token":       "etcd-cluster",
+// impliedFlags are the settings of the membership that are not written if etcd's default is the wanted value.
+var impliedFlags = []string{
+	"name", "listen-peer-urls", "listen-client-urls", "initial-advertise-peer-urls", "advertise-client-urls",
+	"initial-cluster-state", "initial-cluster-token",
+}
+
+// writtenIn returns the settings of a configuration without etcd's defaults.
+func writtenIn(c *etcdunit.Configuration) valueOf {
+	return func(flag string) string {
+		value, _ := c.Value(flag)
+		return value
+	}
 }
 
 // settings returns the further settings by the name of their flag.
@@ -63,8 +66,9 @@ func (a args) configure(ctx context.Context, cluster engine.Cluster, c *etcdunit
 	}
 	for _, s := range all {
 		have, ok := c.Value(s.flag)
+		isImplied := !ok && slices.Contains(impliedFlags, s.flag) && etcdflags.Effective(writtenIn(c), s.flag) == s.value
 		switch {
-		case s.value == "" && !ok, s.value != "" && ok && isEqual(s.flag, have, s.value, file != ""), !ok && defaults[s.flag] == s.value:
+		case s.value == "" && !ok, s.value != "" && ok && isEqual(s.flag, have, s.value, file != ""), isImplied:
 			continue
 		case s.value == "":
 			err = c.Remove(ctx, s.flag)

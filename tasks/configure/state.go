@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -159,7 +160,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if reasons, err := c.Start().FindObstacles(ctx, l.Host); err != nil || len(reasons) > 0 {
 		return state{Problem: "on " + l.Host.Name() + ", " + strings.Join(reasons, "; "), Help: "fix this on the host first"}, err
 	}
-	get := func(flag string) string { value, _ := c.Value(flag); return value }
+	get := writtenIn(c)
 	a = a.withSchemes(get)
 	if problem, err := a.findUnsupported(ctx, l.Host, c.Start()); err != nil || problem != "" {
 		return state{Problem: "on " + l.Host.Name() + ", " + problem, Help: "no file was changed"}, err
@@ -268,7 +269,8 @@ func (s *state) compare(ctx context.Context, c *etcdunit.Configuration, attrs ma
 	// The unit file comes last: until then, an interrupted task finds a host without a member.
 	slices.SortStableFunc(s.Edits, func(a, b edit) int { return rank(a) - rank(b) })
 	s.Reload = (s.Reload || c.NeedsReload()) && !c.IsMasked() // unmasking it reloads
-	s.Name, _ = c.Value("name")
+	s.Name = etcdflags.Effective(writtenIn(c), "name")
+	// The guard tells a missing setting from a written one, so these two get no defaults.
 	s.InitialCluster, _ = c.Value("initial-cluster")
 	s.State, _ = c.Value("initial-cluster-state")
 	return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -20,9 +21,6 @@ type Elections struct {
 	timeout time.Duration // the longest that was found; 0 if none was
 	asking  bool
 }
-
-// defaultElection is etcd's default election timeout.
-const defaultElection = time.Second
 
 // ElectionsOf returns the Elections that all tasks of a command share.
 func ElectionsOf(l engine.Look) *Elections {
@@ -41,13 +39,13 @@ func (e *Elections) Note(s Start) {
 }
 
 // Timeout returns the election timeout, and at least etcd's default.
-func (e *Elections) Timeout() time.Duration { return defaultElection + e.Longer()/2 }
+func (e *Elections) Timeout() time.Duration { return etcdflags.DefaultElection + e.Longer()/2 }
 
 // Longer returns how much longer etcd may take for a request than with the default timeout.
 func (e *Elections) Longer() time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return 2 * max(e.timeout-defaultElection, 0)
+	return 2 * max(e.timeout-etcdflags.DefaultElection, 0)
 }
 
 // Longer is ElectionsOf(l).Longer, for task types that wait for etcd.

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
@@ -93,7 +94,8 @@ func (s *Start) useHostPaths() {
 	s.defaultDataDir = ""
 	s.unlocated = map[string]string{}
 	if spec := s.container; spec != nil && s.settings["data-dir"].Value == "" {
-		s.defaultDataDir = spec.HostPath(cmp.Or(s.settings["name"].Value, "default") + ".etcd")
+		written := func(flag string) string { return s.settings[flag].Value }
+		s.defaultDataDir = spec.HostPath(etcdflags.Effective(written, "data-dir"))
 	}
 	for _, flag := range []string{"data-dir", "wal-dir"} {
 		set, ok := ofUnit[flag]
@@ -174,9 +176,31 @@ func (s Start) Setting(flag string) (set Setting, why string) {
 }
 
 // Value returns that of Setting; "" if the flag is not set, or if that cannot be determined.
+// For the value that etcd uses, call Effective.
 func (s Start) Value(flag string) string {
 	set, _ := s.Setting(flag)
 	return set.Value
+}
+
+// Effective returns the value that etcd uses for a flag, with the defaults of etcdflags.Effective. It is "" if
+// that cannot be determined, for example because a wrapper may set the flag. The data directory is that of DataDir.
+func (s Start) Effective(flag string) string {
+	isKnown := true
+	value := etcdflags.Effective(func(flag string) string {
+		set, why := s.Setting(flag)
+		if why != "" || (set.Name == "" && !s.ShowsAll()) {
+			isKnown = false
+		}
+		return set.Value
+	}, flag)
+	if !isKnown {
+		return ""
+	}
+	if flag == "data-dir" {
+		dir, _ := s.DataDir() // it has no value if there is a reason
+		return dir.Value
+	}
+	return value
 }
 
 // Unclear returns why the settings cannot be determined; "" if they can.
@@ -227,7 +251,7 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case s.InContainer() || s.chain.Broken != "" || path.Base(s.chain.LastStep().Argv[0]) != "etcd":
 		return Setting{Flag: "data-dir"}, ""
 	}
-	return Setting{Flag: "data-dir", Value: s.outsideUnit(s.absolutePath(cmp.Or(s.Value("name"), "default") + ".etcd"))}, ""
+	return Setting{Flag: "data-dir", Value: s.outsideUnit(s.absolutePath(etcdflags.Effective(s.Value, "data-dir")))}, ""
 }
 
 // LogOutside returns the setting that places the log of etcd outside its data directory;
@@ -266,7 +290,7 @@ func (s Start) Quota() int64 {
 	case why != "" || err != nil || n < 0:
 		return 0
 	case n == 0:
-		return 2 << 30
+		return etcdflags.DefaultQuota
 	}
 	return n
 }

@@ -35,6 +35,7 @@ func (s *dropinState) readMember(ctx context.Context, l engine.Look, a dropinArg
 	}
 	if err == nil {
 		s.Member = new(membershipOf(c.Start()))
+		s.Member.Name = c.Start().Effective("name") // only all files together show that it is not set
 		s.Obstacles, err = c.Start().FindObstacles(ctx, l.Host)
 	}
 	return plans.IgnoreImagined(err)

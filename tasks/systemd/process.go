@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
@@ -95,7 +96,7 @@ func wouldReopen(ctx context.Context, r conn.Reader, p proc.Process) bool {
 	}
 	dir := now.Value("data-dir")
 	if !p.Contained { // else it is a path of the host already
-		dir = p.HostPath(cmp.Or(dir, cmp.Or(now.Value("name"), "default")+".etcd"))
+		dir = p.HostPath(etcdflags.Effective(now.Value, "data-dir"))
 	}
 	info, err := r.Stat(ctx, path.Join("/", dir, "member/snap/db"))
 	return err == nil && info.Inode == p.Database.Inode

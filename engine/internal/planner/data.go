@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -25,7 +26,7 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 	if w.begun.OnHost(e.Host) != nil {
 		return nil // the member list shows which member is there
 	}
-	if len(c.Members) == 1 && slices.Equal(c.Members[0].PeerURLs, []string{"http://localhost:2380"}) {
+	if len(c.Members) == 1 && slices.Equal(c.Members[0].PeerURLs, []string{etcdflags.DefaultPeerURL}) {
 		return nil // a package has started it, and no inventory can have its address
 	}
 	w.dataRead[e.Host] = true

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -23,9 +24,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/keyspace"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
-
-// defaultQuota is the size in bytes from which on etcd refuses writes unless it is told another.
-const defaultQuota = 2 << 30
 
 // beginWithSnapshot has the members of new sandboxes begin with the data of the snapshot that
 // --snapshot names, which it checks first. A backup is fetched into the folder dir.
@@ -45,7 +43,7 @@ func beginWithSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, 
 		ui.Notice("rehearsal", "", "The snapshot has authentication enabled, but the inventory names no user. The sandbox needs no credentials, but the real cluster will.")
 	}
 	o.Since = contents.Version
-	if contents.Size > defaultQuota/2 {
+	if contents.Size > etcdflags.DefaultQuota/2 {
 		o.Quota = 2 * contents.Size
 	}
 	o.Seed = func(ctx context.Context, m sandbox.NewMember) error {

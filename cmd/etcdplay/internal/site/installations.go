@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -88,7 +89,7 @@ func ReadMembers(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory
 	find := FindInstallation(pool, inv.StatedUnit(c.Name))
 	found, _ := ReadInstallations(ctx, MemberHosts(c, inv.Hosts(c)), laterHosts, func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
 		i, err := find(ctx, spec)
-		if i.Unit == "" && i.Manager == "" && cmp.Or(i.Member.Name, "default") != spec.Member.Name && !world.SharesAddress(i.Member.PeerURLs, spec.Member.PeerURLs) {
+		if i.Unit == "" && i.Manager == "" && cmp.Or(i.Member.Name, etcdflags.DefaultName) != spec.Member.Name && !world.SharesAddress(i.Member.PeerURLs, spec.Member.PeerURLs) {
 			return engine.Installation{}, err // any container on the host may run an etcd
 		}
 		return i, err

@@ -1,7 +1,6 @@
 package gather
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -186,7 +186,7 @@ func (h *hostReader) listClientListeners() []netip.AddrPort {
 	if p == nil || (p.Contained && !h.Supervisor().HasHostNetwork) {
 		return nil
 	}
-	listeners := inspect.ParseListeners(cmp.Or(h.seen.Now.Value("listen-client-urls"), "http://localhost:2379"))
+	listeners := inspect.ParseListeners(etcdflags.Effective(h.seen.Now.Value, "listen-client-urls"))
 	isOpen := len(listeners) > 0 && (slices.Contains(p.Listeners, listeners[0]) || listeners[0].Addr().IsUnspecified())
 	if !isOpen {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -27,14 +28,14 @@ func noteStart(h *facts.Host, start etcdunit.Start) {
 		}
 	}
 	peerURLs, _ := start.AdvertisedURLs()
-	listen, unclear := start.Setting("listen-peer-urls")
+	_, unclear := start.Setting("listen-peer-urls")
 	h.Start = facts.Start{
 		Known:              true,
 		InContainer:        start.InContainer(),
 		PeerURLs:           peerURLs,
-		ListenClientURLs:   strings.Split(start.Value("listen-client-urls"), ","),
+		ListenClientURLs:   strings.Split(start.Effective("listen-client-urls"), ","),
 		ListenPeerURLs:     maskSetting(start, "listen-peer-urls"),
-		PeerListeners:      inspect.ParseListeners(cmp.Or(listen.Value, "http://localhost:2380")),
+		PeerListeners:      inspect.ParseListeners(etcdflags.Effective(start.Value, "listen-peer-urls")),
 		PeerListenersKnown: unclear == "" && start.ShowsAll(),
 		PeerCertFile:       start.Value("peer-cert-file"),
 		HasClientCA:        start.Value("trusted-ca-file") != "",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
@@ -113,7 +114,7 @@ func portsOf(urls []string) (ports []string) {
 
 func (h *hostReader) findHeartbeat() time.Duration {
 	milliseconds, _ := strconv.Atoi(h.seen.Now.Value("heartbeat-interval")) // else etcd's default holds
-	return time.Duration(cmp.Or(milliseconds, 100)) * time.Millisecond
+	return cmp.Or(time.Duration(milliseconds)*time.Millisecond, etcdflags.DefaultHeartbeat)
 }
 
 // endpoints says which host has an end of a connection between peers.
