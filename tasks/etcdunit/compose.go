@@ -6,17 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/dockerrun"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/internal/compose"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
-	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
 // composeFiles is the declaration of a Compose service.
@@ -146,77 +143,4 @@ func checkRemovable(ctx context.Context, r conn.Reader, containers []container.C
 		}
 	}
 	return nil
-}
-
-// findComposeService returns the one service on a host that runs etcd, or has done so; "" if there is none, or more than one.
-func findComposeService(ctx context.Context, r conn.Reader) (unit string, err error) {
-	if _, err := r.Stat(ctx, dockerSocket); err != nil { // then there is no Docker, or the next read reports the error
-		return "", nil
-	}
-	all, err := compose.ListAll(ctx, r)
-	if _, isOfEngine := errors.AsType[*container.EngineError](err); isOfEngine {
-		return "", nil
-	}
-	var running, stopped []string
-	for _, c := range all {
-		service, ok := compose.ServiceOf(c)
-		switch {
-		case !ok:
-		case !compose.IsMask(c) && !runsMember(c.Spec):
-		case c.PID != 0:
-			running = lists.AppendNew(running, service.String())
-		default:
-			stopped = lists.AppendNew(stopped, service.String())
-		}
-	}
-	if len(running) == 0 {
-		running = stopped
-	}
-	if len(running) != 1 {
-		return "", err
-	}
-	return running[0], err
-}
-
-// preferCompose returns the installation of the Compose service if the unit that was found only runs Compose, and else found.
-func preferCompose(ctx context.Context, r conn.Reader, found engine.Installation, units []conn.Unit) (engine.Installation, error) {
-	runsCompose := slices.ContainsFunc(units, func(u conn.Unit) bool {
-		command := cmdline.ContainerCommand(cmdline.OfEtcd(u.ExecStart))
-		return u.Name == found.Unit && command != nil && cmdline.IsCompose(command)
-	})
-	if !runsCompose {
-		return found, nil
-	}
-	service, err := findComposeService(ctx, r)
-	if err != nil || service == "" {
-		return found, err
-	}
-	return readComposeInstallation(ctx, r, service)
-}
-
-const dockerSocket = "/run/docker.sock"
-
-// runsMember tells a server of etcd from its clients, which have ETCD_ variables too, and from its proxies.
-func runsMember(spec container.Spec) bool {
-	argv := spec.Argv()
-	if proc.HasEtcdName(argv[0]) {
-		return len(argv) == 1 || strings.HasPrefix(argv[1], "-")
-	}
-	return spec.Env["ETCD_INITIAL_ADVERTISE_PEER_URLS"] != "" || strings.Contains(strings.Join(argv, " "), "-initial-advertise-peer-urls")
-}
-
-// readComposeInstallation returns the installation of a service; an empty one if the host lacks its files.
-func readComposeInstallation(ctx context.Context, r conn.Reader, unit string) (engine.Installation, error) {
-	u, err := r.Unit(ctx, unit)
-	if errors.Is(err, conn.ErrNoUnit) {
-		return engine.Installation{}, nil
-	}
-	if err != nil {
-		return engine.Installation{}, err
-	}
-	h, err := ReadHost(ctx, r, u.Name, nil)
-	if err = errors.Join(err, h.Unread); err != nil {
-		return engine.Installation{}, err
-	}
-	return h.describeInstallation(ctx, r)
 }
