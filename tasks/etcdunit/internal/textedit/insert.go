@@ -97,6 +97,14 @@ func (p Place) Remove() string {
 		return p.text[:item[0]] + strings.TrimLeft(p.text[item[1]:], ", ")
 	}
 	begin, end, gap := p.word()
+	before, isExported := strings.CutSuffix(p.text[:begin], "export ")
+	next, endsCommand := strings.CutPrefix(p.text[end:], ";")
+	if isExported && endsCommand { // export alone would print all variables
+		if strings.HasPrefix(next, ";") { // the end of a branch of case
+			return before + p.text[end:]
+		}
+		return before + strings.TrimLeft(next, " \t")
+	}
 	if strings.HasSuffix(p.text[:begin], gap) {
 		begin -= len(gap)
 	}

@@ -139,6 +139,9 @@ func findValues(text string, from int, f form) (all []valueAt) {
 			defer func() { all = append(all, valueAt{[2]int{from, from + n}, ""}) }()
 		}
 	}
+	if n := findSemicolon(text, from); f != asKey && n >= 0 {
+		all = append(all, valueAt{[2]int{from, from + n}, ""})
+	}
 	for _, end := range ends {
 		n := strings.IndexAny(rest, end)
 		if n < 0 {
@@ -148,6 +151,19 @@ func findValues(text string, from int, f form) (all []valueAt) {
 		all = lists.AppendNew(all, v)
 	}
 	return all
+}
+
+// findSemicolon returns the length of an unquoted value after which a semicolon may end a shell command; -1 if there
+// is none. Outside a script, a semicolon within a word is a part of the value.
+func findSemicolon(text string, from int) int {
+	word := text[from:]
+	if n := strings.IndexAny(word, " \t\r\n\"'\\"); n >= 0 {
+		word = word[:n]
+	}
+	if !strings.HasPrefix(text, "#!") && !strings.HasSuffix(word, ";") {
+		return -1
+	}
+	return strings.IndexByte(word, ';')
 }
 
 // closingQuote returns the offset of the closing quote; -1 if there is none.
