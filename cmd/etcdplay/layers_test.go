@@ -19,8 +19,11 @@ const (
 	ages       = "engine/maxage"     // and this one
 	secrets    = "engine/secret"     // and this one
 	commands   = "engine/advice"     // and this one
+	machines   = "engine/locality"   // and this one
 	reader     = "engine/input"      // and this one
 )
+
+var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader}
 
 // layer says what the packages below one path may import: of this module, and of
 // others. A package belongs to the first layer whose path fits.
@@ -39,6 +42,7 @@ var layers = []layer{
 	{path: ages},
 	{path: secrets},
 	{path: commands},
+	{path: machines, ours: []string{"engine"}},
 	{path: reader, ours: []string{"engine/size"}},
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},
@@ -268,7 +272,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == wording || to.path == slicing || to.path == ages || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || slices.Contains(forAll, to.path) || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

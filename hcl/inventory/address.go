@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 )
 
 var dnsForm = lazyregexp.New(`^([A-Za-z0-9]([\w-]{0,61}[A-Za-z0-9])?\.)*[A-Za-z0-9]([\w-]{0,61}[A-Za-z0-9])?\.?$`)
@@ -120,4 +121,10 @@ func withBrackets(s string) string {
 		host, port = hostport, peerPort
 	}
 	return scheme + "://[" + host + "]:" + port
+}
+
+// isWildcard reports whether a URL means all addresses of a machine. A single member may advertise one, and many do.
+func isWildcard(text string) bool {
+	ip, err := netip.ParseAddr(locality.HostOf(text))
+	return err == nil && ip.IsUnspecified()
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -88,6 +89,7 @@ func (r *reader) checkHosts(memberOf map[string]string) {
 		}
 		now := resolvedHost{host: h, spec: h.resolve(c), cluster: c.spec.Name}
 		r.checkOwnURLs(now)
+		r.checkWildcards(now, len(c.spec.Members))
 		seen = append(seen, now)
 		byCluster[c.spec.Name] = append(byCluster[c.spec.Name], now)
 	}
@@ -120,11 +122,35 @@ func (a resolvedHost) String() string {
 	return fmt.Sprintf("host %q at line %d", a.spec.Name, a.spec.Range.Start.Line)
 }
 
+// areNeighbours reports whether two hosts are meant to be members of one cluster on one machine.
+func areNeighbours(a, b resolvedHost) bool {
+	x, y := a.host.spec.Member.PeerURLs, b.host.spec.Member.PeerURLs
+	haveOwnURLs := x != nil && y != nil && !world.SharesAddress(x, y)
+	return haveOwnURLs && a.cluster != "" && a.cluster == b.cluster
+}
+
+// checkWildcards reports a member that advertises an address to listen on, unless it has no peer to mislead.
+func (r *reader) checkWildcards(h resolvedHost, members int) {
+	m := h.host.spec.Member
+	if members == 1 && isUnplaced(h.spec, m.PeerURLs) {
+		return
+	}
+	check := func(name string, urls []string) {
+		for i, u := range urls {
+			if isWildcard(u) && memberURLProblem(u, true) == "" {
+				r.add(diag.BadMemberURL, "Unsuitable URL", h.host.argumentRange(name, i), h.host.block.place, "Argument %q: %s", name, memberURLProblem(u, false))
+			}
+		}
+	}
+	check("peer_urls", m.PeerURLs)
+	check("client_urls", m.ClientURLs)
+}
+
 func (r *reader) checkMachines(hosts []resolvedHost) {
 	first := map[string]resolvedHost{}
 	for _, h := range hosts {
 		m := machineKey(h.spec)
-		if a, taken := first[m]; taken && m != "" {
+		if a, taken := first[m]; taken && m != "" && !areNeighbours(a, h) {
 			r.add(diag.SameAddress, "Two hosts on one machine", h.host.argumentRange("address", 0), h.host.block.place, "The %s has the same address and connection: %s.", a, m)
 			continue
 		}
@@ -158,7 +184,11 @@ func (r *reader) checkIdentities(hosts []resolvedHost) {
 			}
 		}
 		for i, u := range h.spec.Member.PeerURLs {
-			a, taken := byURL[u]
+			key := u
+			if isUnplaced(h.spec, []string{u}) { // every unconfigured etcd has it
+				key = h.cluster + " " + u
+			}
+			a, taken := byURL[key]
 			switch {
 			case taken && a.host == h.host:
 				r.add(diag.SameMember, "URL given twice", h.host.argumentRange("peer_urls", i), place, "%s is already in this list.", u)
@@ -166,7 +196,7 @@ func (r *reader) checkIdentities(hosts []resolvedHost) {
 				r.add(diag.SameMember, "Duplicate peer URL", h.host.argumentRange("peer_urls", i), place, "The member of %s has the peer URL %s too. Peer URLs must be unique, since they identify the members.", a, u)
 			}
 			if !taken {
-				byURL[u] = h
+				byURL[key] = h
 			}
 		}
 	}

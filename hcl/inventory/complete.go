@@ -2,13 +2,13 @@ package inventory
 
 import (
 	"cmp"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -56,7 +56,7 @@ func (inv *Inventory) Complete(cluster string, found map[string]engine.Installat
 	}
 	c := *old
 	c.found = found
-	if like := found[first]; like.HasMember() {
+	if like := found[first]; like.HasMember() && !isUnplaced(inv.hostNamed[first].spec, like.Member.PeerURLs) {
 		c.model = newModel(inv.hostNamed[first].spec, old.spec.Members, found)
 	}
 	c.readFrom(append([]string{first}, old.spec.Members...), found)
@@ -144,12 +144,18 @@ func equalMembers(a, b engine.MemberSpec) bool {
 
 // readMember returns the settings that were read on the host h for use in an
 // inventory. Some members tell clients an address that only their own host can
-// reach; others reach them at the address of the host. URLs that no member can
-// have count as not read.
+// reach; others reach them at the address of the host. A member without peers elsewhere
+// keeps such an address, and is reached through its host. URLs that no member can have
+// count as not read.
 func readMember(h engine.HostSpec, m engine.MemberSpec) engine.MemberSpec {
+	peerURLs := m.PeerURLs
+	if peerURLs == nil {
+		peerURLs = h.Member.PeerURLs
+	}
+	keepsOwn := isUnplaced(h, peerURLs)
 	var clients []string
 	for _, text := range m.ClientURLs {
-		if u, err := url.Parse(text); err == nil && isOwnAddress(u.Hostname()) {
+		if u, err := url.Parse(text); err == nil && locality.IsOwnName(u.Hostname()) && !keepsOwn {
 			text = memberURL(u.Scheme, h.Address, cmp.Or(u.Port(), clientPort))
 		}
 		clients = lists.AppendNew(clients, text)
@@ -159,16 +165,19 @@ func readMember(h engine.HostSpec, m engine.MemberSpec) engine.MemberSpec {
 		*urls = append([]string(nil), slices.DeleteFunc(slices.Clone(*urls), func(u string) bool { return strings.HasPrefix(u, "unix") })...)
 	}
 	for _, urls := range []*[]string{&m.PeerURLs, &m.ClientURLs} {
-		if slices.ContainsFunc(*urls, func(u string) bool { return memberURLProblem(u, false) != "" }) {
+		if slices.ContainsFunc(*urls, func(u string) bool { return memberURLProblem(u, keepsOwn && isWildcard(u)) != "" }) {
 			*urls = nil
 		}
 	}
 	return m
 }
 
-// isOwnAddress reports whether the host of a URL is a machine's name for itself,
-// or means all its addresses.
-func isOwnAddress(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return host == Localhost || err == nil && (ip.IsLoopback() || ip.IsUnspecified())
+// isUnplaced reports whether the peer URLs say nothing about the host, as etcd's default does. Such a member has no peer on
+// another machine.
+func isUnplaced(h engine.HostSpec, peerURLs []string) bool {
+	if !locality.AreOwnURLs(peerURLs) {
+		return false
+	}
+	name := locality.HostOf(peerURLs[0])
+	return name == Localhost || !locality.IsOwnName(h.Address) // the hosts of a sandbox have loopback addresses
 }

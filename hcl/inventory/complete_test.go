@@ -124,12 +124,11 @@ func TestModel(t *testing.T) {
 		"a name of its own":       {engine.HostSpec{Name: "a", Address: "10.0.0.1"}, "http://first.local:2380", engine.HostSpec{Name: "b", Address: "10.0.0.2"}, "http://10.0.0.2:2380 http://10.0.0.2:2380"},
 		"an address of a sandbox": {engine.HostSpec{Name: "a", Address: "127.0.7.1"}, "http://127.0.7.1:2380", engine.HostSpec{Name: "b", Address: "127.0.7.2"}, "http://127.0.7.2:2380 http://127.0.7.2:2380"},
 		"a name with a number":    {engine.HostSpec{Name: "node-1", Address: "10.0.0.1"}, "http://etcd1.local:2380", engine.HostSpec{Name: "node-2", Address: "10.0.0.2"}, "http://etcd2.local:2380 http://10.0.0.2:2380"},
-		"all addresses":           {engine.HostSpec{Name: "a", Address: "10.0.0.1"}, "http://0.0.0.0:2380", engine.HostSpec{Name: "b", Address: "10.0.0.2"}, "- http://0.0.0.0:2380"},
 		"a name in a longer one":  {engine.HostSpec{Name: "a", Address: "10.0.0.1"}, "http://data.local:2380", engine.HostSpec{Name: "b", Address: "10.0.0.2"}, "http://10.0.0.2:2380 http://10.0.0.2:2380"},
 	} {
 		m := newModel(c.host, nil, map[string]engine.Installation{c.host.Name: {Member: engine.MemberSpec{PeerURLs: []string{c.u}, ListenPeerURLs: []string{c.u}}}})
 		out := m.memberFor(c.h)
-		if got := strings.Join(append(append([]string{}, out.PeerURLs...), out.ListenPeerURLs...), " "); got != strings.TrimPrefix(c.want, "- ") {
+		if got := strings.Join(append(append([]string{}, out.PeerURLs...), out.ListenPeerURLs...), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

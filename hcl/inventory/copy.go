@@ -48,7 +48,12 @@ func (inv *Inventory) Copy(cluster string) Copy {
 		}
 		out.setups[h.Name] = setup.String()
 		stated := inv.hostNamed[h.Name].spec
-		h.Settings, h.Member.ClientURLs = stated.Settings, c.chooseEndpoints(h.Member)
+		h.Settings = stated.Settings
+		if slices.Contains(c.spec.Members, h.Name) {
+			h.Member.ClientURLs = inv.listEndpoints(c, h)
+		} else {
+			h.Member.ClientURLs = c.chooseEndpoints(h.Member)
+		}
 		h.Member.ListenPeerURLs, h.Member.ListenClientURLs = stated.Member.ListenPeerURLs, stated.Member.ListenClientURLs
 		h.Member.ServerTLS = stated.Member.ServerTLS
 		out.Hosts = append(out.Hosts, h)

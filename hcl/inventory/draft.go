@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -29,6 +29,8 @@ type Draft struct {
 	// SudoPasswordEnv is the variable with the password for sudo; "" if it needs none.
 	SudoPasswordEnv string
 	Members         []engine.MemberSpec
+	// Endpoints are the URLs at which the members have answered; nil if these are their client URLs.
+	Endpoints []string
 	// Routes has those hosts, by their names in Hosts, that are not reached directly at the address in the
 	// peer URL of their member.
 	Routes map[string]Route
@@ -41,13 +43,16 @@ type Draft struct {
 type Route struct {
 	Address   string // "" for that in the peer URL
 	ProxyJump string // "" for none
+	Unknown   bool   // nothing shows which machine it is, so no login is tried
 }
 
 // describeRoute returns the first lines of a host block.
 func (d Draft) describeRoute(h engine.HostSpec) string {
 	r := d.Routes[h.Name]
 	text := fmt.Sprintf("host %s {\naddress = %s\n", diag.Quote(h.Name), diag.Quote(cmp.Or(r.Address, h.Address)))
-	if r.ProxyJump != "" {
+	if r.Unknown {
+		text += "\n# The member's URLs do not show its host. Correct the address, and remove this block.\nconnection \"none\" {}\n"
+	} else if r.ProxyJump != "" {
 		text += fmt.Sprintf("\n# It cannot be reached directly. If the jump host is down, name another one.\nconnection \"ssh\" {\nproxy_jump = %s\n}\n", diag.Quote(r.ProxyJump))
 	}
 	return text
@@ -68,19 +73,29 @@ func (d Draft) load() (*Inventory, error) {
 	src := d.header() + fmt.Sprintf("cluster %s {\n members = %s\n", diag.Quote(d.Name), quoteList(d.hostNames())) + d.client() + "}\n"
 	hosts := d.memberHosts()
 	for _, h := range hosts {
-		src += d.describeRoute(h) + "}\n"
+		src += d.describeRoute(h)
+		if d.sharesMachine(h, hosts) {
+			src += "member {\npeer_urls = " + quoteList(h.Member.PeerURLs) + "\n}\n"
+		}
+		src += "}\n"
 	}
 	inv, found := Load("inventory.hcl", []byte(src))
 	if found.HasErrors() {
 		return nil, fmt.Errorf("cannot write an inventory for this cluster: %s", found.Error())
 	}
 	for i, h := range hosts {
-		if isOwnAddress(h.Address) { // a member without peers
+		if locality.IsOwnName(h.Address) { // a member without peers
 			h.Address = inv.hosts[i].spec.Address
 		}
 		inv.hosts[i].spec.Member = readMember(h, h.Member)
 	}
 	return inv, nil
+}
+
+// sharesMachine reports whether another of the hosts has the same address.
+func (d Draft) sharesMachine(h engine.HostSpec, hosts []engine.HostSpec) bool {
+	addressOf := func(h engine.HostSpec) string { return cmp.Or(d.Routes[h.Name].Address, h.Address) }
+	return lists.Count(hosts, func(o engine.HostSpec) bool { return addressOf(o) == addressOf(h) }) > 1
 }
 
 // Write returns an inventory for the cluster. It states everything that was found on
@@ -96,6 +111,9 @@ func (d Draft) Write() ([]byte, error) {
 	var b strings.Builder
 	b.WriteString(d.header())
 	b.WriteString(d.describeManager(c))
+	if d.Sandbox == "" && slices.ContainsFunc(hosts, func(h engine.HostSpec) bool { return d.sharesMachine(h, hosts) }) {
+		b.WriteString("# Several members are on one machine. Checks and backups work; playbooks cannot stop or start them.\n")
+	}
 	fmt.Fprintf(&b, "cluster %s {\n", diag.Quote(d.Name))
 	writeAttribute(&b, "id", d.ID)
 	common := d.writeCluster(&b, c, hosts)
@@ -113,7 +131,7 @@ func (d Draft) Write() ([]byte, error) {
 		if common {
 			h.Member.ServerTLS = nil
 		}
-		if own := describeMember(h, c); own+remark != "" {
+		if own := describeMember(h, c, read || d.sharesMachine(h, hosts)); own+remark != "" {
 			b.WriteString("\n" + remark + own)
 		}
 		b.WriteString("}\n")
@@ -223,7 +241,12 @@ func (d Draft) writeCluster(b *strings.Builder, c *cluster, hosts []engine.HostS
 		}
 	}
 	writeAttribute(b, "scheme", cmp.Or(schemeOf(hosts[0].Member), "http"))
-	fmt.Fprintf(b, "members = %s\n%s", quoteList(c.spec.Members), d.client())
+	fmt.Fprintf(b, "members = %s\n", quoteList(c.spec.Members))
+	if d.Endpoints != nil {
+		b.WriteString("\n# The members have answered here, and advertise other URLs.\n")
+		writeList(b, "endpoints", d.Endpoints)
+	}
+	b.WriteString(d.client())
 	first := hosts[0].Member.ServerTLS
 	if first == nil || schemeOf(hosts[0].Member) != "https" { // only peers may use them
 		return false
@@ -236,9 +259,9 @@ func (d Draft) writeCluster(b *strings.Builder, c *cluster, hosts []engine.HostS
 	return common
 }
 
-// describeMember returns the member block of a host; "" if it needs none. If nothing was
-// read from any host, the block has only what differs from the defaults.
-func describeMember(h engine.HostSpec, c *cluster) string {
+// describeMember returns the member block of a host; "" if it needs none. Unless it is to be
+// whole, or has a model, the block has only what differs from the defaults.
+func describeMember(h engine.HostSpec, c *cluster, whole bool) string {
 	usual := defaultMember(h, c.spec)
 	m := h.Member
 	var own strings.Builder
@@ -254,7 +277,8 @@ func describeMember(h engine.HostSpec, c *cluster) string {
 		{"listen_peer_urls", m.ListenPeerURLs, usual.ListenPeerURLs},
 		{"listen_client_urls", m.ListenClientURLs, usual.ListenClientURLs},
 	} {
-		if c.model != nil || !slices.Equal(list.urls, list.usual) {
+		isGuess := !whole && strings.HasPrefix(list.name, "listen_")
+		if whole || c.model != nil || (!isGuess && !slices.Equal(list.urls, list.usual)) {
 			fmt.Fprintf(&own, "%s = %s\n", list.name, quoteList(list.urls))
 		}
 	}
@@ -297,14 +321,14 @@ func (d Draft) memberHosts() []engine.HostSpec {
 	var hosts []engine.HostSpec
 	for _, m := range d.Members {
 		h := engine.HostSpec{Name: m.Name, Member: m}
-		for _, u := range slices.Concat(m.PeerURLs, m.ClientURLs) {
-			if parsed, err := url.Parse(u); err == nil && h.Address == "" {
-				h.Address = parsed.Hostname()
-			}
-		}
+		names := lists.Map(slices.Concat(m.PeerURLs, m.ClientURLs), locality.HostOf)
+		h.Address = cmp.Or(slices.Concat(slices.DeleteFunc(slices.Clone(names), locality.IsOwnName), names)...)
 		taken := slices.ContainsFunc(hosts, func(o engine.HostSpec) bool { return o.Name == m.Name })
 		if !nameForm.MatchString(m.Name) || taken || m.Name == Localhost {
 			h.Name = strings.Trim(strings.ReplaceAll(h.Address, ":", "-"), "-")
+		}
+		if h.Name == Localhost { // which is the operator's machine
+			h.Name = fmt.Sprint("etcd-", len(hosts)+1)
 		}
 		hosts = append(hosts, h)
 	}

@@ -55,8 +55,8 @@ func TestDraft(t *testing.T) {
 	}
 	twice := plain
 	twice.Name, twice.PeerURLs = "a2", []string{"http://10.0.0.1:3380"}
-	if _, err := (Draft{Name: "c", ID: "beef", Members: []engine.MemberSpec{plain, twice}}).Write(); err == nil {
-		t.Error("two members on one machine make an inventory")
+	if _, err := (Draft{Name: "c", ID: "beef", Members: []engine.MemberSpec{plain, twice}}).Write(); err != nil {
+		t.Errorf("two members on one machine: %v", err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"maps"
 	"crypto/sha256"
 	"fmt"
 	"path/filepath"
@@ -135,6 +136,7 @@ type Machines map[string]engine.HostSpec
 
 // Add adds the members of a cluster, and reports those that are there already.
 func (m Machines) Add(inv *Inventory, c engine.Cluster) (found engine.Diagnostics) {
+	own := Machines{} // several members may be on one machine
 	for _, name := range c.Members {
 		h := inv.hostNamed[name]
 		key := machineKey(h.spec)
@@ -142,7 +144,8 @@ func (m Machines) Add(inv *Inventory, c engine.Cluster) (found engine.Diagnostic
 			found = append(found, diag.New(diag.SameAddress, "Two hosts on one machine", h.argumentRange("address", 0), h.block.place,
 				"The host %q of another cluster, in %s, has the same address and connection: %s. Correct one of the two.", other.Name, other.Range.File, key))
 		}
-		m[key] = h.spec
+		own[key] = h.spec
 	}
+	maps.Copy(m, own)
 	return found
 }

@@ -142,7 +142,7 @@ func (r *reader) readMember(b *hclsyntax.Block, h *host) {
 			r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges[l.name], o.place, "Argument %q: the list is empty. Remove the argument to use the default.", l.name)
 		}
 		for i, u := range list {
-			if problem := memberURLProblem(u, l.listen); problem != "" {
+			if problem := memberURLProblem(u, l.listen || isWildcard(u)); problem != "" {
 				r.add(diag.BadMemberURL, "Unsuitable URL", o.elementRange(l.name, i), o.place, "Argument %q: %s", l.name, problem)
 			}
 		}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -208,6 +209,12 @@ func (h *host) resolve(c *cluster) engine.HostSpec {
 	s.Member.ServerTLS = cmp.Or(s.Member.ServerTLS, c.serverTLS)
 	if own := c.found[s.Name]; own.HasMember() || own.Manager != "" || len(c.spec.Members) == 1 { // else it is the etcd of a package
 		fillMember(&s.Member, readMember(s, own.Member))
+	}
+	if isUnplaced(s, s.Member.PeerURLs) { // the defaults below would open it to the network
+		fillMember(&s.Member, engine.MemberSpec{ListenPeerURLs: s.Member.PeerURLs})
+		if locality.AreOwnURLs(s.Member.ClientURLs) {
+			fillMember(&s.Member, engine.MemberSpec{ListenClientURLs: s.Member.ClientURLs})
+		}
 	}
 	if c.model != nil {
 		fillMember(&s.Member, c.model.memberFor(s))

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 )
 
 // model is a member whose settings are the pattern for a host that has none, or
@@ -107,7 +108,7 @@ func (m *model) urlsFor(h engine.HostSpec, urls []string, listen bool) []string 
 		if err != nil {
 			return nil
 		}
-		if u.Hostname() == m.host.Address || !isOwnAddress(u.Hostname()) {
+		if u.Hostname() == m.host.Address || !locality.IsOwnName(u.Hostname()) {
 			u.Host = net.JoinHostPort(m.hostFor(h, u.Hostname(), listen), u.Port())
 		}
 		out = lists.AppendNew(out, u.String())

@@ -13,7 +13,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
@@ -210,32 +209,4 @@ func (r *reader) buildInventory() *Inventory {
 		inv.Clusters = append(inv.Clusters, c.spec)
 	}
 	return inv
-}
-
-// setEndpoints sets the endpoints of a cluster without any to the client URLs
-// of its members, in the order of the members.
-func (inv *Inventory) setEndpoints(c *cluster) {
-	if c.spec.Endpoints != nil {
-		return
-	}
-	for _, m := range c.spec.Members {
-		if h := inv.hostNamed[m]; h != nil {
-			c.spec.Endpoints = append(c.spec.Endpoints, c.chooseEndpoints(h.resolve(c).Member)...)
-		}
-	}
-}
-
-// chooseEndpoints returns the client URLs of a member. One that is getting TLS advertises http, and listens
-// with both on that port. It is then reached with https if the inventory says so, since http is going to end.
-func (c *cluster) chooseEndpoints(m engine.MemberSpec) []string {
-	hasBoth := slices.ContainsFunc(m.ListenClientURLs, func(u string) bool {
-		return world.WithTLS(u) != u && slices.Contains(m.ListenClientURLs, world.WithTLS(u))
-	})
-	urls := slices.Clone(m.ClientURLs)
-	for i, u := range urls {
-		if c.stated.Scheme == "https" && hasBoth && listensWithTLS(m, u) {
-			urls[i] = world.WithTLS(u)
-		}
-	}
-	return urls
 }

@@ -94,7 +94,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	if err != nil {
 		return Examination{}, err
 	}
-	a.Hosts.Wait(ctx)
+	a.AwaitHosts(ctx)
 	a.AcceptsSplit = true
 	e := Examination{Cluster: a.SurveyWithRetries(ctx, 1, 2)}
 	if !e.Cluster.Known {
@@ -157,10 +157,9 @@ func examineMember(ctx context.Context, a *access.Cluster, m world.Member) Membe
 	return observation
 }
 
-// observeMember asks at the client URLs of the member. They may be wrong from here, such as
-// localhost; then it asks at the endpoints.
+// observeMember asks where the member has answered the survey, and else at the endpoints.
 func observeMember(ctx context.Context, a *access.Cluster, m world.Member) MemberFacts {
-	for _, urls := range [][]string{m.ClientURLs, a.Endpoints} {
+	for _, urls := range [][]string{access.URLsOf(m), a.Endpoints} {
 		answers := make(chan MemberFacts, len(urls))
 		for _, u := range urls {
 			go func() { answers <- askAt(ctx, a, u, m) }()

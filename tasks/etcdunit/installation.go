@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -289,7 +290,9 @@ func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.I
 	if found.Unit != "" && len(h.Next.Argv) > 0 {
 		found.Layout, found.Dropin, found.EnvFile = h.Next.layout(h.Loaded, found.HasMember())
 	}
-	if found.Unit != "" && !found.HasMember() && (h.Process == nil || found.Member.ListenClientURLs == nil) {
+	listens := found.Member.ListenClientURLs
+	isConfigured := listens != nil && (h.Process != nil || !locality.AreOwnURLs(listens))
+	if found.Unit != "" && !found.HasMember() && !isConfigured {
 		found.Member = engine.MemberSpec{} // Container Linux's unit has a name for every host
 	}
 	if h.Next.unit.HasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns

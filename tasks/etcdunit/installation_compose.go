@@ -18,29 +18,46 @@ import (
 
 // findComposeService returns the one service on a host that runs etcd, or has done so; "" if there is none, or more than one.
 func findComposeService(ctx context.Context, r conn.Reader) (unit string, err error) {
-	if _, err := r.Stat(ctx, dockerSocket); err != nil { // then there is no Docker, or the next read reports the error
-		return "", nil
-	}
-	all, err := compose.ListAll(ctx, r)
-	if _, isOfEngine := errors.AsType[*container.EngineError](err); isOfEngine {
-		return "", nil
-	}
+	all, err := listComposeContainers(ctx, r)
 	if err != nil || len(all) == 0 {
 		return "", err
 	}
 	return chooseService(all, beginListing(ctx, r)().Processes), nil
 }
 
+// listComposeContainers returns none if the host has no Docker, or if that does not answer.
+func listComposeContainers(ctx context.Context, r conn.Reader) ([]container.Container, error) {
+	if _, err := r.Stat(ctx, dockerSocket); err != nil { // then there is no Docker, or the next read reports the error
+		return nil, nil
+	}
+	all, err := compose.ListAll(ctx, r)
+	if _, isOfEngine := errors.AsType[*container.EngineError](err); isOfEngine {
+		return nil, nil
+	}
+	return all, err
+}
+
 // chooseService returns the one service whose container is that of a member; "" if there is none, or more than one.
 // processes are the etcd servers that run on the host.
 func chooseService(all []container.Container, processes []proc.Process) string {
+	running, stopped := listServices(all, processes)
+	if len(running) == 0 {
+		running = stopped
+	}
+	if len(running) != 1 {
+		return ""
+	}
+	return running[0]
+}
+
+// listServices returns the services whose containers are those of members.
+func listServices(all []container.Container, processes []proc.Process) (running, stopped []string) {
 	members := lists.Filter(all, func(c container.Container) bool {
 		return compose.IsMask(c) || runsMember(c.Spec) || hasProcess(c, processes)
 	})
 	if len(members) == 0 && len(processes) == 0 {
 		members = lists.Filter(all, mayRunMember)
 	}
-	var running, stopped []string
 	for _, c := range members {
 		service, ok := compose.ServiceOf(c)
 		switch {
@@ -51,13 +68,7 @@ func chooseService(all []container.Container, processes []proc.Process) string {
 			stopped = lists.AppendNew(stopped, service.String())
 		}
 	}
-	if len(running) == 0 {
-		running = stopped
-	}
-	if len(running) != 1 {
-		return ""
-	}
-	return running[0]
+	return running, stopped
 }
 
 // hasProcess reports whether one of the processes runs in the container, whatever has started it there.

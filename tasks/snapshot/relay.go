@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -104,7 +106,11 @@ func connectForRelay(ctx context.Context, l engine.Look, endpoint string) (conn.
 	if err != nil {
 		return nil, err
 	}
-	forwarded, err := host.Dial(ctx, u.Host)
+	address, err := route.Of(l).AddressFrom(ctx, name, endpoint)
+	if err != nil {
+		return nil, err
+	}
+	forwarded, err := host.Dial(ctx, cmp.Or(address, u.Host))
 	if err != nil {
 		return nil, err
 	}

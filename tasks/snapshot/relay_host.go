@@ -25,7 +25,7 @@ func relayOnHost(ctx context.Context, root onhost.Root, q relayRequest) (done st
 	if err := q.Source.readFiles(root); err != nil {
 		return done, err
 	}
-	c, err := q.Source.connect(ctx, dialFromHost)
+	c, err := q.Source.connect(ctx, q.Source.dialFromHost)
 	if err != nil {
 		return done, explainRefusal(err)
 	}

@@ -227,7 +227,7 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSett
 			dial = l.Dial
 		}
 	}
-	err = inspect.ProbePeerPort(ctx, &b, dial, l.Cluster.PeerURLs[name], u.Unowned)
+	err = inspect.ProbePeerPort(ctx, &b, dial, inspect.URLsOnHost(l.Cluster.On(name).Unit, l.Cluster.PeerURLs[name]), u.Unowned)
 	return b, u, err
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -37,6 +38,8 @@ type source struct {
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
 
+	// Address is what the host that saves dials; "" for the address in Endpoint.
+	Address    string `json:"address,omitempty"`
 	ServerName string `json:"server_name,omitempty"`
 	// Files are on the host that saves, which reads them instead of getting CA, Cert and Key.
 	Files engine.TLSFiles `json:"files,omitzero"`
@@ -59,6 +62,11 @@ func sourceOf(ctx context.Context, l engine.Look, endpoint string) (s source, er
 		return s, err
 	} else {
 		s.Files, s.Automatic = found.Files, found.Automatic
+	}
+	if l.Host != nil {
+		if s.Address, err = route.Of(l).AddressFrom(ctx, l.Host.Name(), endpoint); err != nil {
+			return s, err
+		}
 	}
 	for _, f := range []struct {
 		to        *[]byte

@@ -44,12 +44,15 @@ func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (Record, e
 	if err := q.Source.readFiles(root); err != nil {
 		return Record{}, err
 	}
-	return saveSnapshot(ctx, root, q, dialFromHost, func(int64, int64) {}, readPages)
+	return saveSnapshot(ctx, root, q, q.Source.dialFromHost, func(int64, int64) {}, readPages)
 }
 
 // dialFromHost also tries loopback for one of the host's own addresses, since the member may listen only there.
-func dialFromHost(ctx context.Context, addr string) (net.Conn, error) {
+func (s source) dialFromHost(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
+	if s.Address != "" {
+		return d.DialContext(ctx, "tcp", s.Address)
+	}
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if host, port, serr := net.SplitHostPort(addr); err != nil && serr == nil && isOwnAddress(host) {
 		if conn, lerr := d.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", port)); lerr == nil {

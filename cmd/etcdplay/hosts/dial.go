@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
-	"net/url"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
+	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // secondWayAfter is how long the way to a member through its own host may take before
@@ -28,7 +27,8 @@ const (
 // connection to its own host, also if it serves clients only on that host's loopback
 // address. If that host is slow or unreachable, another connected host is tried as
 // well: otherwise a broken sshd would look like a broken etcd. If there is none, or hosts
-// are not reached by SSH, the address is dialled from this machine.
+// are not reached by SSH, the address is dialled from this machine. The address of a
+// container, and a loopback address, are dialled only through the member's host.
 func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := p.dial(ctx, addr)
 	if err != nil {
@@ -38,18 +38,55 @@ func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 func (p *Pool) dial(ctx context.Context, addr string) (net.Conn, error) {
-	own, found := p.ownerOf(addr)
-	switch {
-	case found && !isSSH(own), !found && !slices.ContainsFunc(p.specs, isSSH):
-		return DialDirectly(ctx, addr)
-	case !found:
-		if other := p.connectedHost(""); other != nil {
-			return other.Dial(ctx, addr)
-		}
-		return DialDirectly(ctx, addr)
+	way, err := p.routes.Find(addr)
+	if err != nil {
+		return nil, err
 	}
-	return p.dialBothWays(ctx, own, addr)
+	c, err := p.routes.Dial(ctx, way, func() (net.Conn, error) { return p.dialStated(ctx, way.Host, way.OnlyThere, addr) })
+	return c, p.noteRefusedKey(err)
 }
+
+// dialStated connects to the address as it is written. own is nil if it belongs to no host.
+func (p *Pool) dialStated(ctx context.Context, own *engine.HostSpec, onlyThere bool, addr string) (net.Conn, error) {
+	switch {
+	case own == nil:
+		return p.dialUnowned(ctx, addr)
+	case !isSSH(*own):
+		return DialDirectly(ctx, addr)
+	case onlyThere:
+		return p.dialThroughOwner(ctx, *own, addr)
+	}
+	return p.dialBothWays(ctx, *own, addr)
+}
+
+// dialUnowned connects through any connected host, or else from this machine. A loopback address gets here only as an
+// endpoint that the operator has stated, which may be a tunnel on this machine.
+func (p *Pool) dialUnowned(ctx context.Context, addr string) (net.Conn, error) {
+	if other := p.connectedHost(""); other != nil {
+		c, err := other.Dial(ctx, addr)
+		if err == nil || !locality.IsOwnURL("//"+addr) {
+			return c, err
+		}
+	}
+	return DialDirectly(ctx, addr)
+}
+
+// openForRoutes returns a host without waiting for the tasks that use it. One without a login is this machine: see
+// ListConfined.
+func (p *Pool) openForRoutes(ctx context.Context, spec engine.HostSpec) (conn.Reader, error) {
+	if spec.Connection.Kind == "none" {
+		spec = engine.HostSpec{Name: "localhost", Connection: engine.Connection{Kind: "local"}}
+	}
+	_, host, err := p.openedConnection(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return etcdunit.WithRunners(host), nil
+}
+
+// ListConfined returns the hosts whose members can be reached only from there. An inventory for any other machine needs a
+// login to them.
+func (p *Pool) ListConfined() []string { return p.routes.ListConfined() }
 
 // dialBothWays connects through the member's own host, and if that is slow or fails
 // also through another one, or directly. The first connection wins, the other one is
@@ -146,32 +183,6 @@ func (p *Pool) isStraight(spec engine.HostSpec) bool {
 }
 
 func isSSH(s engine.HostSpec) bool { return s.Connection.Kind == "ssh" }
-
-// ownerOf returns the host that the address belongs to.
-func (p *Pool) ownerOf(addr string) (engine.HostSpec, bool) {
-	name, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return engine.HostSpec{}, false
-	}
-	ip, _ := netip.ParseAddr(name)
-	for _, s := range p.specs {
-		if s.Address == name {
-			return s, true
-		}
-		// An IPv6 address can be written in several ways.
-		if own, err := netip.ParseAddr(s.Address); err == nil && own == ip {
-			return s, true
-		}
-	}
-	for _, s := range p.specs {
-		for _, u := range s.Member.ClientURLs {
-			if parsed, err := url.Parse(u); err == nil && parsed.Host == addr {
-				return s, true
-			}
-		}
-	}
-	return engine.HostSpec{}, false
-}
 
 // dialThroughOwner connects to an address of the host as seen from the host itself. If
 // nothing listens there, the same port of the host's loopback address is tried.

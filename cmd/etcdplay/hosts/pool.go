@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -42,6 +43,7 @@ type Pool struct {
 
 	specs  []engine.HostSpec // of the inventory
 	config func(engine.HostSpec) ssh.Config
+	routes *etcd.Routes
 	shared *ssh.Shared // what all SSH connections have in common
 
 	unanswered sync.Map // has the addresses at which nothing listened when their own host dialled last
@@ -74,12 +76,18 @@ type connection struct {
 func New(specs []engine.HostSpec, config func(engine.HostSpec) ssh.Config) *Pool {
 	p := &Pool{specs: specs, config: config, shared: &ssh.Shared{}, connections: map[string]*connection{}}
 	p.Lease = &runs.Lease{Host: p.leaser}
+	p.routes = etcd.NewRoutes(&p.Kept, p.openForRoutes)
+	p.routes.Set(engine.Cluster{}, specs)
 	return p
 }
 
-// SetHosts replaces the hosts by what is now known about them. Connections stay. It must
-// not be called after the first call of Dial.
-func (p *Pool) SetHosts(specs []engine.HostSpec) {
+// SetHosts is SetCluster without a cluster.
+func (p *Pool) SetHosts(specs []engine.HostSpec) { p.SetCluster(engine.Cluster{}, specs) }
+
+// SetCluster replaces the hosts by what is now known about them, and names the cluster whose members Dial reaches.
+// Connections stay. It must not be called beside Dial.
+func (p *Pool) SetCluster(c engine.Cluster, specs []engine.HostSpec) {
+	p.routes.Set(c, specs)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.specs = specs

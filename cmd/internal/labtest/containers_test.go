@@ -13,13 +13,19 @@ import (
 // newEngineLab is newBareLab with "docker" or "podman" on its hosts. An installation gets its image from the function
 // image of testdata/install.sh.
 func newEngineLab(t *testing.T, engine string) *lab {
+	layer := findEngineLayer(t, engine)
+	programtest.Program(t, "faultinject") // for the tests that kill it, or make it misread
+	return newBareLab(t, layer)
+}
+
+// findEngineLayer returns the layer of the lab that has a container engine, or skips.
+func findEngineLayer(t *testing.T, engine string) string {
 	variable := "ETCDPLAY_LAB_" + strings.ToUpper(engine)
 	layer := os.Getenv(variable)
 	if layer == "" {
 		t.Skip(variable + " is not set: this test is for make test-all ONLY=containers")
 	}
-	programtest.Program(t, "faultinject") // for the tests that kill it, or make it misread
-	return newBareLab(t, layer)
+	return layer
 }
 
 // containerCluster is a cluster whose members run in containers.

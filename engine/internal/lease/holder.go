@@ -20,7 +20,7 @@ const otherAnswers = 300 * time.Millisecond
 // FindHolder returns the process of another run than id that has the lock or the lease; nil if none is known.
 func FindHolder(ctx context.Context, l *Lease, p *engine.Program, id engine.Identity, stateDir string) *outcome.Holder {
 	var ended []string // origins of locks that nobody has
-	for _, name := range lockNames(p.Cluster) {
+	for _, name := range lockNames(p) {
 		var h outcome.Holder
 		path := lockPath(stateDir, name)
 		// To try the lock itself could refuse a run that begins at this moment.

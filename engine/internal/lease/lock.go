@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 )
 
 // Lock excludes other engines with the same state folder from a cluster. There is
@@ -45,7 +46,7 @@ type Request struct {
 // only what is apart excludes its like.
 func Take(ctx context.Context, l *Lease, r Request) (*Lock, error) {
 	c := r.Program.Cluster
-	names := lockNames(c)
+	names := lockNames(r.Program)
 	if evaluate.ReachOf(r.Program) == evaluate.ChangesApart {
 		names = []string{"apart-" + c.Name}
 	}
@@ -61,12 +62,23 @@ func Take(ctx context.Context, l *Lease, r Request) (*Lock, error) {
 	return lock, nil
 }
 
-// lockNames returns the names of the locks of a run on the cluster.
-func lockNames(c engine.Cluster) []string {
+// lockNames returns the names of the locks of a run on the cluster. Single members on different hosts may all have an
+// endpoint such as http://localhost:2379, so their locks are also named after the host.
+func lockNames(p *engine.Program) []string {
+	c := p.Cluster
 	if len(c.Endpoints) == 0 {
 		return []string{"cluster-" + c.Name}
 	}
-	return c.Endpoints
+	if len(c.Members) != 1 {
+		return c.Endpoints
+	}
+	h, _ := evaluate.FindHost(p, c.Members[0]) // without it, the address is empty
+	return lists.Map(c.Endpoints, func(endpoint string) string {
+		if h.Connection.Kind == "ssh" && locality.IsCommonName(h, locality.HostOf(endpoint)) {
+			return endpoint + " on " + h.Address
+		}
+		return endpoint
+	})
 }
 
 func lockPath(stateDir, name string) string {

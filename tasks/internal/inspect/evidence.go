@@ -5,8 +5,11 @@ import (
 	"context"
 	"net"
 	"path"
+	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -26,6 +29,15 @@ func (h *Host) Evidence(name string) world.HostEvidence {
 		Masked:    cannotStart || onlyByDropin,
 		StaleMask: onlyByDropin && h.Unit.NeedDaemonReload,
 	}
+}
+
+// URLsOnHost returns those of a member's URLs at which a listener on its host is evidence of the member. The loopback of
+// a Compose service is that of its container, and the host may run another etcd on its own.
+func URLsOnHost(unit string, urls []string) []string {
+	if !engine.IsComposeService(unit) {
+		return urls
+	}
+	return slices.DeleteFunc(slices.Clone(urls), locality.IsOwnURL)
 }
 
 // PeerPortTimeout limits the connection to a member's peer port.

@@ -40,7 +40,7 @@ type Host struct {
 // member. The error is that of asking for the unit.
 func Read(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, error) {
 	h, err := etcdunit.ReadHost(ctx, r, c.Unit, func(p proc.Process, now etcdunit.Start) bool {
-		peerURLs := c.PeerURLs[r.Name()]
+		peerURLs := URLsOnHost(c.Unit, c.PeerURLs[r.Name()])
 		dir, _ := now.DataDir()
 		advertised, _ := now.AdvertisedURLs()
 		listens := func(u string) bool { return !p.Contained && Covers(p.Listeners, u) } // a container may have its own network

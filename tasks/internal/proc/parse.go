@@ -73,6 +73,7 @@ func parseProcess(host, f observation) (p Process, ok bool) {
 		p.Env[name] = value
 	}
 	p.setFiles(f)
+	p.setNetwork(f)
 	p.setSockets(f, strings.TrimSpace(host.first("order")) == "0100")
 	hasData := len(p.Logs) > 0 || strings.HasSuffix(p.Database.Path, "/member/snap/db")
 	if hasData && len(p.Listeners) > 0 { // the flags of the etcd that is built into this program follow a command
@@ -163,6 +164,23 @@ func (p *Process) setFiles(f observation) {
 	for _, line := range f["volume"] {
 		inside, outside, _ := strings.Cut(line, " ")
 		p.volumes[unescape(inside)] = unescape(outside)
+	}
+}
+
+var containerID = lazyregexp.New(`[0-9a-f]{64}`)
+
+func (p *Process) setNetwork(f observation) {
+	p.Isolated = f["isolated"] != nil
+	if ids := containerID.FindAllString(strings.Join(f["cgroup"], " "), -1); len(ids) > 0 {
+		p.Container = ids[len(ids)-1] // the host may be a container too
+	}
+	for _, text := range f["address"] {
+		if address, err := netip.ParseAddr(text); err == nil {
+			p.Addresses = append(p.Addresses, address)
+		}
+	}
+	for _, digits := range f["address6"] {
+		p.Addresses = append(p.Addresses, ParseAddress(digits, true).Addr())
 	}
 }
 

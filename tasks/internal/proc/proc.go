@@ -19,6 +19,7 @@ package proc
 import (
 	"context"
 	_ "embed"
+	"fmt"
 	"net/netip"
 	"path"
 	"slices"
@@ -60,6 +61,10 @@ type Process struct {
 
 	Database File   // that it has open
 	Logs     []File // the files of the write-ahead log that it has open, oldest first
+
+	Isolated  bool         // it has a network namespace of its own, so its loopback is not the host's
+	Addresses []netip.Addr // in that namespace, without loopback
+	Container string       // the ID that Docker or podman has for it; "" if its cgroup shows none
 
 	Listeners   []netip.AddrPort
 	Accepted    []Connection // a few for each listener, from different addresses
@@ -134,4 +139,23 @@ func (p Process) DataDir() string {
 		return ""
 	}
 	return p.HostPath(dir + "/")
+}
+
+// Mounts reports whether a directory of the host is on one of the volumes of the process.
+func (p Process) Mounts(dir string) bool {
+	for _, source := range p.volumes {
+		if strings.HasPrefix(dir+"/", path.Clean(source)+"/") {
+			return true
+		}
+	}
+	return false
+}
+
+// ListCallers returns the other ends of the connections that are established to a port in the network of the process.
+// They can only be compared with each other.
+func (p Process) ListCallers(ctx context.Context, r conn.Reader, port uint16) ([]string, error) {
+	const script = `cat "/proc/$1/net/tcp" "/proc/$1/net/tcp6" 2>/dev/null | awk -v port=":$2$" '$4 == "01" && $2 ~ port { print $3 }'`
+	argv := []string{"sh", "-c", script, "sh", strconv.Itoa(p.PID), fmt.Sprintf("%04X", port)}
+	said, err := r.Query(ctx, conn.Command{Argv: argv})
+	return strings.Fields(string(said.Stdout)), err
 }

@@ -72,6 +72,14 @@ print_volumes() {
 		}' /proc/self/mountinfo "$1/mountinfo"
 }
 
+# print_network prints the addresses of the process $1, which has a network namespace of its own. Any user may read them.
+print_network() {
+	echo isolated
+	awk '/32 host LOCAL/ && last !~ /^127\./ && !(last in seen) { seen[last]; print "address", last } { last = $2 }' "$1/net/fib_trie"
+	awk '$4 == "00" { print "address6", $1 }' "$1/net/if_inet6"
+	[ -e "$1/root" ] || print_volumes "$1"
+}
+
 if [ -n "$SANDBOX_ROOT" ]; then # its hosts share /proc, and their etcd may be a part of this program
 	found=$(grep -lzxF -e "SANDBOX_ROOT=$SANDBOX_ROOT" /proc/[0-9]*/environ)
 else
@@ -97,6 +105,7 @@ for p in $found; do
 	[ -n "$SANDBOX_ROOT" ] || print_cgroups cgroup "$p"
 	! is_frozen "$p" || echo frozen
 	[ ! -e "$p/root" ] || [ "$p/root" -ef / ] || { echo contained && print_volumes "$p"; }
+	[ ! -e "$p/net/tcp" ] || [ "$p/net/tcp" -ef /proc/self/net/tcp ] || print_network "$p"
 	while set -- ${stat##*) } && [ "$2" -gt 1 ] && read -r stat <"/proc/$2/stat"; do
 		echo "ancestor $2"
 	done

@@ -219,7 +219,7 @@ func describeOtherClusters(ctx context.Context, look engine.Look, p backup.Conte
 // openPlaces returns what reads the places of a cluster, and the function that closes its connections.
 func openPlaces(ui *console.Console, inv *inventory.Inventory, c engine.Cluster, scrub *runs.Scrubber) (engine.Look, func()) {
 	state, _ := ui.Site.StateDir() // without one, no segments wait
-	pool := ui.Site.NewPool(inv.Hosts(c), scrub)
+	pool := ui.Site.NewPool(c, inv.Hosts(c), scrub)
 	pool.KeysApart = true // a refused host key is the problem of one place
 	return runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, StateDir: state, Dial: pool.Dial, Kept: &pool.Kept}), pool.Close
 }

@@ -45,6 +45,7 @@ func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at dis
 	if err != nil {
 		return nil, err
 	}
+	noteOthers(ui, d)
 	t, err := targetOfDraft(ctx, ui, d.Pool, d.Draft)
 	if err != nil {
 		return nil, err

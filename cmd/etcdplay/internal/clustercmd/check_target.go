@@ -123,7 +123,7 @@ func targetOfAddresses(ctx context.Context, ui *console.Console, client clientFl
 	c := engine.Cluster{API: 3, TLS: client.tls, Auth: client.auth, Endpoints: lists.Map(members, memberAddress.url)}
 	kept := &engine.Kept{}
 	return &checkTarget{
-		look:      runs.ReadOnlyLook(&engine.Program{Cluster: c}, runs.Env{Dial: hosts.DialDirectly, Kept: kept}),
+		look:      runs.ReadOnlyLook(&engine.Program{Cluster: c}, runs.Env{Dial: dialWithoutHosts(c.Endpoints), Kept: kept}),
 		endpoints: c.Endpoints, label: members[0].hostPort(), close: kept.Close,
 	}, nil
 }
@@ -184,7 +184,7 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 	if password, err := etcd.Password(c.Auth); err == nil {
 		scrub.Add(password)
 	}
-	pool := ui.Site.NewPool(inv.Hosts(c), scrub)
+	pool := ui.Site.NewPool(c, inv.Hosts(c), scrub)
 	pool.KeysApart = true
 	if inv, c, err = site.CompleteCluster(ctx, pool, inv, c); err == nil {
 		err = f.client.replaceLogin(&c)

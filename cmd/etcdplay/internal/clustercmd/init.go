@@ -166,7 +166,7 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 	findSchemes(ctx, members)
 	urls := lists.Map(members, memberAddress.url)
 	c := etcd.Survey(ctx, engine.Look{
-		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: hosts.DialDirectly,
+		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: dialWithoutHosts(urls),
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
 	}, urls)
 	switch {
@@ -187,8 +187,9 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 	if s := sandboxOf(d.Members); s != nil {
 		d.Sandbox = s.Dir
 		nameBySandbox(d.Members, s)
+		return nil
 	}
-	return nil
+	return keepRoutes(d, c)
 }
 
 // initPatience is how long init looks for a way to the other hosts.
@@ -209,8 +210,16 @@ func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Addres
 	for _, name := range slices.Sorted(maps.Keys(found.Unread)) {
 		noteUnread(ui, name, found.Unread[name])
 	}
+	noteOthers(ui, found)
 	*d = found.Draft
 	return found.Pool, nil
+}
+
+// noteOthers says which etcd was chosen, if the first host has several clusters.
+func noteOthers(ui *console.Console, found *discovery.Cluster) {
+	if text := found.DescribeOthers(); text != "" {
+		ui.Notice("other-etcd", "", text)
+	}
 }
 
 func noteUnread(ui *console.Console, host string, why error) {
@@ -299,7 +308,7 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 	}
 	pool := newReadingPool(ui, specs)
 	var unread map[string]error
-	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindInstallation(pool, ""))
+	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindAmongNeighbours(pool, specs))
 	for _, spec := range specs {
 		if err := unread[spec.Name]; err != nil {
 			noteUnread(ui, spec.Name, err)
@@ -310,7 +319,7 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 
 // newReadingPool returns a pool for hosts that are only read, each for itself.
 func newReadingPool(ui *console.Console, specs []engine.HostSpec) *hosts.Pool {
-	pool := ui.Site.NewPool(specs, &runs.Scrubber{})
+	pool := ui.Site.NewPool(engine.Cluster{}, specs, &runs.Scrubber{})
 	pool.KeysApart = true
 	return pool
 }

@@ -40,7 +40,7 @@ func targetOfDraft(ctx context.Context, ui *console.Console, pool *hosts.Pool, d
 	inv, _ := inventory.Load(draftFile, src) // Write has loaded it
 	inv = inv.Complete(d.Name, d.Found)
 	c := inv.Clusters[0]
-	pool.SetHosts(inv.Hosts(c))
+	pool.SetCluster(c, inv.Hosts(c))
 	t := newCheckTarget(ctx, ui, pool, inv, c)
 	t.inventory, t.draft = draftFile, site.ReaderOf(map[string][]byte{draftFile: src})
 	return t, nil

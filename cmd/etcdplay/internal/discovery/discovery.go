@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -39,9 +40,11 @@ type Cluster struct {
 
 	address      Address
 	first        engine.HostSpec
-	installation engine.Installation // of the first host
-	certificate  clientcert.Found    // of the first host, if Draft.TLS is on the hosts
-	patience     time.Duration       // for the other hosts
+	installation engine.Installation   // of the first host
+	there        []engine.Installation // all on the first host; nil unless there was a reason to list them
+	ambiguity    error                 // why none of these could be chosen, unless they are members of one cluster
+	certificate  clientcert.Found      // of the first host, if Draft.TLS is on the hosts
+	patience     time.Duration         // for the other hosts
 }
 
 // Find completes a draft that has the logins to hosts and to etcd. The caller closes the pool.
@@ -53,7 +56,7 @@ func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, 
 	if password, _ := etcd.Password(draft.Auth); password != "" {
 		scrub.Add(password)
 	}
-	d := &Cluster{Draft: draft, address: at, patience: patience, Pool: s.NewPool(nil, scrub)}
+	d := &Cluster{Draft: draft, address: at, patience: patience, Pool: s.NewPool(engine.Cluster{}, nil, scrub)}
 	d.Pool.KeysApart = true
 	d.User, d.Port = cmp.Or(at.User, d.User), at.port
 	for _, step := range []func(context.Context) error{d.logIn, d.readFirst, d.findMembers, d.readOthers} {
@@ -65,7 +68,7 @@ func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, 
 			return nil, err
 		}
 	}
-	d.Name = cmp.Or(d.Name, nameCluster(d.Draft, d.installation))
+	d.Name = cmp.Or(d.Name, d.nameAfterHost(), nameCluster(d.Draft, d.installation))
 	return d, nil
 }
 
@@ -107,7 +110,7 @@ func (d *Cluster) logIn(ctx context.Context) error {
 
 // readFirst reads the member's settings on the first host, and its client certificate unless one was given.
 func (d *Cluster) readFirst(ctx context.Context) (err error) {
-	if d.installation, err = site.FindInstallation(d.Pool, "")(ctx, d.first); err != nil {
+	if err = d.chooseInstallation(ctx); err != nil {
 		if strings.Contains(err.Error(), "become_password_env") {
 			err = fmt.Errorf("%w, here with --sudo-password-env", err)
 		}
@@ -158,19 +161,9 @@ func (d *Cluster) findMembers(ctx context.Context) error {
 	}
 	endpoints := d.listEndpoints()
 	if len(endpoints) == 0 { // etcd's default, as after the installation of a package
-		endpoints = []string{"http://localhost:" + ClientPort}
+		endpoints = []string{etcdflags.DefaultClientURL}
 	}
-	look := d.newLook([]engine.HostSpec{d.first})
-	look.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		c, err := host.Dial(ctx, addr)
-		if _, port, _ := net.SplitHostPort(addr); err != nil { // it may listen only on loopback, with a certificate for addr
-			if c, loopErr := host.Dial(ctx, net.JoinHostPort("127.0.0.1", port)); loopErr == nil {
-				return c, nil
-			}
-		}
-		return c, err
-	}
-	c, err := etcd.ListMembers(ctx, look, endpoints)
+	c, err := etcd.ListMembers(ctx, d.lookAtFirst(endpoints), endpoints)
 	if err == nil {
 		d.setMembers(c)
 		return nil
@@ -215,6 +208,10 @@ func (d *Cluster) readOthers(ctx context.Context) error {
 	for _, found := range d.Found {
 		endpoints = append(endpoints, found.Member.ClientURLs...)
 	}
+	if len(d.Members) == 1 { // it has been asked
+		return nil
+	}
+	d.Pool.SetCluster(engine.Cluster{Members: lists.Map(specs, func(s engine.HostSpec) string { return s.Name }), DataDirAssumed: true}, specs)
 	c, err := etcd.ListMembers(ctx, d.newLook(specs), lists.Union(endpoints))
 	if err != nil || d.ID != "" && c.ID != d.ID {
 		return nil

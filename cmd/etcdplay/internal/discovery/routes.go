@@ -3,14 +3,16 @@ package discovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 )
@@ -24,7 +26,10 @@ type observation struct {
 	found       engine.Installation
 	certificate clientcert.Found
 	err         error
+	isFirst     bool // the host is the first one
 }
+
+var errUnplaced = errors.New("the member has only loopback URLs, and no etcd on this host has its settings")
 
 // reachHosts finds the route to the host of each member, and reads it. It returns the hosts, to which the
 // pool then leads.
@@ -34,16 +39,21 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := slices.IndexFunc(d.Members, func(m engine.MemberSpec) bool { return isSameMember(m, d.installation.Member) })
-	if own < 0 && len(d.Members) == 1 && d.NotListed == nil {
-		own = 0 // its settings leave the URLs to etcd's defaults
+	onFirst := d.findOnFirst(ctx)
+	if d.ambiguity != nil && len(onFirst) < 2 {
+		return nil, d.ambiguity
 	}
 	// Who names a host like its member has the others under their names too, in known_hosts and in the SSH
 	// configuration.
-	byName := own >= 0 && d.address.Host == plain[own].Name
+	byName := false
+	for i := range onFirst {
+		byName = byName || d.address.Host == plain[i].Name
+	}
 	ways, all := make([][]engine.HostSpec, len(plain)), []engine.HostSpec{d.first}
 	for i, h := range plain {
-		if i != own {
+		_, isOnFirst := onFirst[i]
+		isUnplaced := locality.IsOwnName(h.Address) && !locality.IsOwnName(d.address.Host)
+		if !isOnFirst && !isUnplaced {
 			ways[i] = d.listWays(h, byName)
 			all = append(all, ways[i]...)
 		}
@@ -54,14 +64,18 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 	defer cancel()
 	var reading sync.WaitGroup
 	for i, m := range d.Members {
-		if i == own {
-			seen[i] = observation{route: inventory.Route{Address: d.address.Host}, found: d.installation, certificate: d.certificate}
-		} else {
+		found, isOnFirst := onFirst[i]
+		switch {
+		case isOnFirst:
+			seen[i] = observation{route: inventory.Route{Address: d.address.Host}, found: found, certificate: d.certificate, isFirst: true}
+		case ways[i] == nil: // its peers can reach it only on their own machine
+			seen[i] = observation{route: inventory.Route{Address: d.address.Host}, err: errUnplaced, isFirst: true}
+		default:
 			reading.Go(func() { seen[i] = d.tryWays(limited, m, ways[i]) })
 		}
 	}
 	reading.Wait()
-	d.keepObservations(plain, seen, own)
+	d.keepObservations(plain, seen)
 	specs, err := listHosts(d.Draft)
 	if err != nil {
 		return nil, err
@@ -147,12 +161,12 @@ func (d *Cluster) readHost(ctx context.Context, m engine.MemberSpec, way engine.
 	return s
 }
 
-// keepObservations puts into the draft what was read. own is the index of the first host, or -1.
-func (d *Cluster) keepObservations(plain []engine.HostSpec, seen []observation, own int) {
+// keepObservations puts into the draft what was read.
+func (d *Cluster) keepObservations(plain []engine.HostSpec, seen []observation) {
 	d.Routes, d.Found, d.Unread = map[string]inventory.Route{}, map[string]engine.Installation{}, map[string]error{}
 	like := -1 // a host whose kind of route the unread ones get
 	for i, s := range seen {
-		if s.err == nil && i != own {
+		if s.err == nil && !s.isFirst {
 			like = i
 		}
 	}
@@ -160,7 +174,11 @@ func (d *Cluster) keepObservations(plain []engine.HostSpec, seen []observation, 
 		name := plain[i].Name
 		if s.err == nil {
 			d.Found[name] = s.found
-		} else if d.Unread[name] = s.err; like >= 0 && seen[like].route.Address == plain[like].Address {
+		} else {
+			d.Unread[name] = s.err
+		}
+		takesRoute := s.err != nil && !s.isFirst && like >= 0
+		if takesRoute && seen[like].route.Address == plain[like].Address {
 			s.route = inventory.Route{ProxyJump: seen[like].route.ProxyJump}
 		}
 		d.Routes[name] = s.route
@@ -194,11 +212,4 @@ func findServerName(specs []engine.HostSpec, seen []observation) string {
 }
 
 // HostOfURL returns the name or address in the first of the URLs; "" if there is none.
-func HostOfURL(urls []string) string {
-	for _, text := range urls {
-		if u, err := url.Parse(text); err == nil {
-			return u.Hostname()
-		}
-	}
-	return ""
-}
+func HostOfURL(urls []string) string { return cmp.Or(lists.Map(urls, locality.HostOf)...) }

@@ -64,7 +64,7 @@ func (p *fleets) recheckCluster(name string, done fleet.Done) (problem string, e
 	if err != nil {
 		return "", err
 	}
-	pool := p.ui.Site.NewPool(inv.Hosts(c), &p.job.Scrub)
+	pool := p.ui.Site.NewPool(c, inv.Hosts(c), &p.job.Scrub)
 	defer pool.Close()
 	if inv, c, err = site.CompleteCluster(ctx, pool, inv, c); err != nil {
 		return "", err

@@ -19,7 +19,7 @@ const idPatience = 5 * time.Second
 func (c *command) askClusterID(ctx context.Context, inv *inventory.Inventory, cluster engine.Cluster, scrub *runs.Scrubber) string {
 	ctx, cancel := context.WithTimeout(ctx, idPatience)
 	defer cancel()
-	pool := c.ui.Site.NewPool(inv.Hosts(cluster), scrub)
+	pool := c.ui.Site.NewPool(cluster, inv.Hosts(cluster), scrub)
 	defer pool.Close()
 	pool.KeysApart = true
 	inv, cluster, err := site.CompleteCluster(ctx, pool, inv, cluster)

@@ -50,7 +50,7 @@ func (c *command) openInventory(ctx context.Context, n needs) (engine.Look, func
 	if password, err := etcd.Password(cluster.Auth); err == nil { // a login reports a missing password
 		scrub.Add(password)
 	}
-	pool := c.ui.Site.NewPool(inv.Hosts(cluster), scrub)
+	pool := c.ui.Site.NewPool(cluster, inv.Hosts(cluster), scrub)
 	pool.KeysApart = true // a refused host key is the problem of one backup destination
 	if n.cluster {
 		if inv, cluster, err = site.CompleteCluster(ctx, pool, inv, cluster); err != nil {

@@ -59,7 +59,7 @@ func (op *Operation) holdToPlan(plan func() (*runs.Plan, error)) error {
 	op.site.View.Scrub(op.Scrub.String)
 	op.Program, op.Sources, op.Invocation.SkipHooks = began.Program, began.Sources, began.Invocation.SkipHooks
 	op.scrubHookValues()
-	op.Hosts.SetHosts(op.Program.Hosts)
+	op.Hosts.SetCluster(op.Program.Cluster, op.Program.Hosts)
 	if op.Program.Inventory != r.Inventory && op.Bound.Digest == began.Bound.Digest {
 		return nil // only the files of skipped hooks are missing in its digest
 	}

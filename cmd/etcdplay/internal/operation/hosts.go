@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -45,7 +46,7 @@ func (b *Binding) MakePlan(ctx context.Context, progress func(runs.Event)) (*run
 		if err := b.ReadHosts(ctx); err != nil {
 			return nil, err
 		}
-		if err := b.refuseManaged(); err != nil {
+		if err := cmp.Or(b.refuseSharedMachine(), b.refuseManaged()); err != nil {
 			return nil, err
 		}
 		env := b.Env()
@@ -115,6 +116,6 @@ func (b *Binding) complete(found map[string]engine.Installation) error {
 	}
 	adoptAccess(full)
 	b.Program, b.Invocation.Installations = full, found
-	b.Hosts.SetHosts(full.Hosts)
+	b.Hosts.SetCluster(full.Cluster, full.Hosts)
 	return b.addHooks(inv)
 }

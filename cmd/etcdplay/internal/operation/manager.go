@@ -5,7 +5,11 @@ import (
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -30,6 +34,33 @@ func (b *Binding) refuseManaged() error {
 	default:
 		return nil
 	}
+	return refuseJob(detail)
+}
+
+// refuseSharedMachine refuses to work on the hosts of members that share one. Run locks, masks, reboots and binaries are
+// per machine, so the quorum arithmetic for one member would not hold.
+func (b *Binding) refuseSharedMachine() error {
+	members := site.MemberHosts(b.Program.Cluster, b.Program.Hosts)
+	for _, h := range members {
+		names := lists.Map(locality.ListNeighbours(h, members), func(o engine.HostSpec) string { return o.Name })
+		if len(names) > 1 && h.Connection.Kind != "none" && needsOwnHosts(b.Program) {
+			return refuseJob(fmt.Sprintf("%s are on one host, %s. Several members on one host can be checked and backed up, "+
+				"but %s needs a host for each member. Nothing was changed.\n\n"+
+				"Do this job with the tool that starts these members. If they do have separate hosts, correct their addresses in the inventory.",
+				prose.List(names), h.Address, b.Program.Name))
+		}
+	}
+	return nil
+}
+
+// needsOwnHosts reports whether a playbook may do more than back up the cluster, or install a timer for that.
+func needsOwnHosts(p *engine.Program) bool {
+	timers := outlineOf(p, outlinedTask{}).where(func(t outlinedTask) bool { return t.Type.Name == "systemd_timer" })
+	onlySchedules := len(timers) > 0 && findJob(p) == etcdunit.NoJob
+	return runs.ChangesCluster(p) && !onlySchedules
+}
+
+func refuseJob(detail string) error {
 	return &exit.FindingsError{Code: runs.ExitRefused, Findings: engine.Diagnostics{{Severity: engine.Error, Summary: "Refused", Detail: detail}}}
 }
 

@@ -68,7 +68,7 @@ func (m *Missing) FindDown(ctx context.Context) (hosts []string) {
 
 // surveyUnbound surveys a cluster of the inventory before the playbook has its values, with connections of its own.
 func (b Binding) surveyUnbound(ctx context.Context, cluster engine.Cluster) world.Cluster {
-	b.Hosts = b.site.NewPool(b.Bound.Hosts(cluster), b.Scrub)
+	b.Hosts = b.site.NewPool(cluster, b.Bound.Hosts(cluster), b.Scrub)
 	defer b.Hosts.Close()
 	inv, c, _ := site.CompleteCluster(ctx, b.Hosts, b.Bound, cluster) // the inventory has that cluster
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, b.Env())

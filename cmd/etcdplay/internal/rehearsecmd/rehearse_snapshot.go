@@ -92,7 +92,7 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 	defer ui.Screen.Show()
 	scrub := ui.Site.NewScrubber()
 	all := r.inv.Hosts(r.site)
-	pool := ui.Site.NewPool(all, scrub)
+	pool := ui.Site.NewPool(r.site, all, scrub)
 	defer pool.Close()
 	state, _ := ui.Site.StateDir() // without one, no segments wait
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: r.site, Hosts: all}, runs.Env{

@@ -195,6 +195,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		target.Host = spec.Name
 	}
 	target.Logins = neededLogins(pb, plan, op.Program.Cluster, target.Places, target.Host)
+	addConfinedLogins(op.Hosts.ListConfined(), spec, op.Program.Hosts, target.Logins)
 	if err := arrangeCertificate(in.Ctx, host, op.Program.Cluster, &job, &target); err != nil {
 		return nil, nil, err
 	}

@@ -58,7 +58,7 @@ func onScheduleHost(ui *console.Console, f scheduleFlags, do func(ctx context.Co
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
-	pool := ui.Site.NewPool(all, &runs.Scrubber{})
+	pool := ui.Site.NewPool(cluster, all, &runs.Scrubber{})
 	defer pool.Close()
 	host, err := pool.Host(in.Ctx, spec)
 	if err != nil {

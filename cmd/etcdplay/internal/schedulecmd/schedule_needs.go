@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -94,4 +95,13 @@ func arrangeCertificate(ctx context.Context, host conn.Reader, c engine.Cluster,
 		t.Logins[name] = true
 	}
 	return nil
+}
+
+// addConfinedLogins adds the hosts whose members can be reached only from there, unless the timer runs on that machine.
+// Without the login, a URL such as http://localhost:2379 would lead to an etcd on the timer's host.
+func addConfinedLogins(confined []string, runsOn engine.HostSpec, all []engine.HostSpec, logins map[string]bool) {
+	here := lists.Map(locality.ListNeighbours(runsOn, all), func(h engine.HostSpec) string { return h.Name })
+	for _, name := range lists.Without(confined, here...) {
+		logins[name] = true
+	}
 }

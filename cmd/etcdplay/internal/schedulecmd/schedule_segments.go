@@ -59,7 +59,7 @@ func readLastRange(ui *console.Console, f scheduleFlags, t timers.Timer) (backup
 	defer in.Stop()
 	ctx, cancel := context.WithTimeout(in.Ctx, segmentsPatience)
 	defer cancel()
-	pool := ui.Site.NewPool(inv.Hosts(c), ui.Site.NewScrubber())
+	pool := ui.Site.NewPool(c, inv.Hosts(c), ui.Site.NewScrubber())
 	defer pool.Close()
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
 	return findMostLagging(backup.ReadPlaces(ctx, look))

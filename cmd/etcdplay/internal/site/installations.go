@@ -3,12 +3,15 @@ package site
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -36,6 +39,24 @@ func FindInstallation(pool *hosts.Pool, unit string) Finder {
 			return engine.Installation{}, err
 		}
 		return etcdunit.FindInstallation(ctx, host, cmp.Or(spec.Unit, unit))
+	}
+}
+
+// FindAmongNeighbours is FindInstallation for hosts of which several may be one machine.
+func FindAmongNeighbours(pool *hosts.Pool, all []engine.HostSpec) Finder {
+	return func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
+		if len(locality.ListNeighbours(spec, all)) == 1 {
+			return FindInstallation(pool, "")(ctx, spec)
+		}
+		host, err := pool.HostForPlan(ctx, spec)
+		if err != nil {
+			return engine.Installation{}, err
+		}
+		there, err := etcdunit.ListInstallations(ctx, host)
+		if own := lists.Find(there, func(i engine.Installation) bool { return world.SharesAddress(i.Member.PeerURLs, spec.Member.PeerURLs) }); own != nil {
+			return *own, nil
+		}
+		return engine.Installation{}, cmp.Or(err, errors.New("no etcd on the host has the member's peer URL"))
 	}
 }
 
@@ -104,6 +125,6 @@ func CompleteCluster(ctx context.Context, pool *hosts.Pool, inv *inventory.Inven
 	}
 	inv = inv.Complete(c.Name, ReadMembers(ctx, pool, inv, c))
 	c, err := inv.Choose(c.Name)
-	pool.SetHosts(inv.Hosts(c))
+	pool.SetCluster(c, inv.Hosts(c))
 	return inv, c, err
 }

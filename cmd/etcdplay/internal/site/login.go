@@ -14,8 +14,10 @@ import (
 
 // NewPool returns the connections to these hosts, with the logins of the inventory and of the
 // operator's environment. A password for sudo is added to scrub when it is used.
-func (s *Site) NewPool(specs []engine.HostSpec, scrub *runs.Scrubber) *hosts.Pool {
-	return hosts.New(specs, func(spec engine.HostSpec) ssh.Config { return s.SSHConfig(spec, scrub) })
+func (s *Site) NewPool(c engine.Cluster, specs []engine.HostSpec, scrub *runs.Scrubber) *hosts.Pool {
+	pool := hosts.New(specs, func(spec engine.HostSpec) ssh.Config { return s.SSHConfig(spec, scrub) })
+	pool.SetCluster(c, specs)
+	return pool
 }
 
 // SSHConfig returns how spec is reached.

@@ -78,7 +78,9 @@ func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader)
 	all.Go(func() {
 		h.runProbes(ctx, r, func(r conn.Reader) { h.StartProblems, _ = configure.FindStartProblems(ctx, r, h.seen.BootSettings()) })
 	})
-	all.Go(func() { h.Listening, h.Unreached = dialMembers(ctx, r, g.options.Hosts, 3*dialTimeout) }) // a busy host is not cut off
+	all.Go(func() {
+		h.Listening, h.Unreached = dialMembers(ctx, r, h.seen.Unit.Name, g.options.Hosts, 3*dialTimeout)
+	}) // a busy host is not cut off
 	if h.DataDir == "" {
 		return
 	}

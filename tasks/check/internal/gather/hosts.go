@@ -263,6 +263,7 @@ func (h *hostReader) readActivity(ctx context.Context, l engine.Look) {
 		dial = h.reader.Dial
 		h.OpenWALUnknown = h.seen.FindOpenWAL() == ""
 	}
-	_ = inspect.ProbePeerPort(ctx, &activity, dial, h.spec.Member.PeerURLs, h.seen.Unowned) // only a plan gets an error
+	peerURLs := inspect.URLsOnHost(h.seen.Unit.Name, h.spec.Member.PeerURLs)
+	_ = inspect.ProbePeerPort(ctx, &activity, dial, peerURLs, h.seen.Unowned) // only a plan gets an error
 	h.Activity = &activity
 }

@@ -59,7 +59,7 @@ func (n *network) try(ctx context.Context, i int) (found facts.Reach) {
 		return found
 	}
 	if p.Stalled {
-		if listening, unreached := dialMembers(ctx, n.readers[i], n.specs, dialTimeout); listening != "" { // sshd may forbid all connections
+		if listening, unreached := dialMembers(ctx, n.readers[i], n.seen[i].Unit.Name, n.specs, dialTimeout); listening != "" { // sshd may forbid all connections
 			found.CutOff = unreached
 		}
 	}
@@ -110,13 +110,13 @@ func hasVisitor(p *proc.Process, url string) bool {
 
 // dialMembers connects from a host to its own URLs, and to the peer URLs of the other hosts. It returns an own
 // address that accepts connections, and the other hosts that accept none.
-func dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec, timeout time.Duration) (listening string, unreached []string) {
+func dialMembers(ctx context.Context, r conn.Reader, unit string, hosts []engine.HostSpec, timeout time.Duration) (listening string, unreached []string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	accepting := lists.MapParallel(hosts, func(h engine.HostSpec) string {
 		urls := h.Member.PeerURLs
 		if h.Name == r.Name() {
-			urls = slices.Concat(urls, h.Member.ClientURLs)
+			urls = inspect.URLsOnHost(unit, slices.Concat(urls, h.Member.ClientURLs))
 		}
 		address, _, _ := inspect.FindListener(ctx, r.Dial, urls, timeout) // only a plan gets an error
 		return address

@@ -49,6 +49,6 @@ func (a *Cluster) ExpectVersion() {
 		return
 	}
 	if m := last.cluster.Member(last.cluster.Leader); m != nil && m.StorageVersion == "" && len(m.ClientURLs) > 0 {
-		a.versionAt = m.ClientURLs[0]
+		a.versionAt = URLsOf(*m)[0]
 	}
 }

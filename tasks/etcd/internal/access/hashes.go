@@ -166,7 +166,7 @@ func (a *Cluster) hashMember(ctx context.Context, m world.Member, revision int64
 		return memberHash{Behind: true}, m.Revision, nil
 	}
 	err = errors.New("has no client URL")
-	for _, u := range m.ClientURLs {
+	for _, u := range URLsOf(m) {
 		err = a.ReadFrom(ctx, u, func(c *Client) error {
 			hash := sync.OnceValues(func() (*clientv3.HashKVResponse, error) { return c.Maintain().HashKV(c.RequestCtx, u, revision) })
 			if !present && m.Revision >= revision { // it has the revision, so the hash need not wait for the read

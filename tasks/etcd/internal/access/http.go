@@ -98,7 +98,7 @@ func (a *Cluster) ReadClusterVersion(ctx context.Context, c world.Cluster) strin
 		if storage = cmp.Or(storage, m.StorageVersion); storage != "" && settled {
 			return storage
 		}
-		for _, u := range m.ClientURLs {
+		for _, u := range URLsOf(m) {
 			if v, err := a.versions.read(ctx, *a, u); err == nil {
 				return v
 			}

@@ -129,7 +129,7 @@ func listingFrom(s listAnswer) Listing {
 // that a member remembers. If enough voters for a quorum answer, they may be electing a
 // leader, so it tries once more. The error says why no endpoint answered.
 func (a *Cluster) ReadList(ctx context.Context) (Listing, error) {
-	a.Hosts.Wait(ctx)
+	a.AwaitHosts(ctx)
 	for wait := a.ReadTimeout; ; wait = 2 * a.ReadTimeout {
 		l, alive, err := a.readListOnce(ctx, wait)
 		if err != nil || l.Linear || wait > a.ReadTimeout || alive < world.Quorum(l.CountVoters()) {
@@ -251,7 +251,7 @@ func ListMembers(ctx context.Context, l engine.Look, endpoints []string) (world.
 	if err != nil {
 		return world.Cluster{}, err
 	}
-	a.Hosts.Wait(ctx)
+	a.AwaitHosts(ctx)
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
 	var heard listAnswers

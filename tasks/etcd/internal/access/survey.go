@@ -34,7 +34,7 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	if err != nil {
 		return Unheard(l.Cluster, err, CheckCredentials(l.Cluster) != nil)
 	}
-	a.Hosts.Wait(ctx)
+	a.AwaitHosts(ctx)
 	began := time.Now()
 	if l.Task == "" { // a task may have changed something itself
 		if a.Recent = a.findRecent(false); a.Recent != nil {
@@ -172,12 +172,13 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 	)
 	for s := range heard.untilAgreed(answers, len(a.Endpoints)) {
 		id := s.response.Header.ClusterId
-		for _, m := range ListedFrom(s.response.Members) {
+		members := ListedFrom(s.response.Members)
+		for _, m := range members {
 			at := memberKey{id, m.ID}
 			if states[at] == nil {
 				f := &memberAnswer{} // read only after the wait
 				states[at] = f
-				wg.Go(func() { *f = *a.askMember(ctx, m, id) })
+				wg.Go(func() { *f = *a.askMember(ctx, m, a.listRoutes(m, members, s.endpoint), id) })
 			}
 		}
 	}
@@ -204,8 +205,8 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 	for _, m := range list.Members {
 		f, endpoint := states[memberKey{id, m.ID}], heard.findEndpoint(id, m.ID)
 		if endpoint != "" && f != nil && f.status == nil {
-			// The advertised client URLs may be wrong from here, such as localhost.
-			f = a.askEndpoint(ctx, endpoint, m, id)
+			// The advertised client URLs may be wrong from here, and may have used up the time.
+			f = a.askAgain(ctx, outer, endpoint, m, id)
 		}
 		seen[m.ID] = f
 	}
@@ -247,7 +248,7 @@ func (a *Cluster) addAlarms(ctx context.Context, c *world.Cluster) {
 			continue
 		}
 		var found *clientv3.AlarmResponse
-		err := a.ReadFrom(ctx, m.ClientURLs[0], func(c *Client) (err error) {
+		err := a.ReadFrom(ctx, m.Endpoint, func(c *Client) (err error) {
 			found, err = c.Maintain().AlarmList(c.RequestCtx)
 			return err
 		})
@@ -265,23 +266,23 @@ func (a *Cluster) addAlarms(ctx context.Context, c *world.Cluster) {
 	}
 }
 
-// askMember asks one member at all its client URLs, and returns the first answer that
+// askMember asks one member at all these URLs, and returns the first answer that
 // comes from this member.
-func (a *Cluster) askMember(ctx context.Context, m memberlist.Member, clusterID uint64) *memberAnswer {
+func (a *Cluster) askMember(ctx context.Context, m memberlist.Member, urls []string, clusterID uint64) *memberAnswer {
 	if len(m.ClientURLs) == 0 {
 		if m.Name == "" {
 			return &memberAnswer{why: "has not started"}
 		}
 		return &memberAnswer{why: "has published no client URLs: it has never served"}
 	}
-	answers := make(chan *memberAnswer, len(m.ClientURLs))
+	answers := make(chan *memberAnswer, len(urls))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for _, u := range m.ClientURLs {
+	for _, u := range urls {
 		go func() { answers <- a.askEndpoint(ctx, u, m, clusterID) }()
 	}
 	best := <-answers
-	for range m.ClientURLs[1:] {
+	for range urls[1:] {
 		if best.status != nil {
 			break
 		}

@@ -1,0 +1,5 @@
+# Debian's package, never configured. It listens only on loopback.
+systemctl restart etcd
+echo 'etcdctl "$@"' | put /usr/local/bin/ask 755
+echo 'systemctl stop etcd' | put /usr/local/bin/halt-etcd 755
+data=/var/lib/etcd/default
