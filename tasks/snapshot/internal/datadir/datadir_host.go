@@ -238,7 +238,8 @@ func (h *Observation) readLog(dir, snapDir string) error {
 			}
 		}
 	}
-	h.Learner, h.Removed = slices.Contains(h.Learners, h.Member), slices.Contains(h.Gone, h.Member)
+	h.Learner = slices.Contains(h.Learners, h.Member)
+	h.Removed = h.isRemoved()
 	// Each entry between the database and the beginning of the log may have been a write.
 	h.LastWrite, h.WriteTerm = from.GetIndex(), from.GetTerm()
 	ahead := max(int64(from.GetIndex())-int64(h.Applied), 0)
@@ -258,7 +259,29 @@ func (h *Observation) readLog(dir, snapDir string) error {
 		h.Ahead = ahead
 	}
 	h.LogLacksWrites = from.GetIndex() == 0 && h.Outline != nil && highest < h.Outline.Revision
+	if from.GetIndex() == 0 && h.isBootstrappedOverDatabase() {
+		h.Cluster = "" // as without a WAL, only the members in the database show whose data this is
+	}
 	return nil
+}
+
+// isBootstrappedOverDatabase is for a WAL that begins at the first entry. An etcd that has lost its WAL writes such a one,
+// with IDs that it derives from its present settings. From 3.6 on, it never serves if the database has other IDs.
+func (h *Observation) isBootstrappedOverDatabase() bool {
+	hasOlderDatabase := h.IsLogCut() || h.LogLacksWrites
+	return hasOlderDatabase && h.Outline.minor() >= 6 && !h.isListed() && !h.Removed
+}
+
+// isListed reports whether the data's own member list has the member of the WAL.
+func (h *Observation) isListed() bool {
+	return h.Outline != nil && slices.ContainsFunc(h.Outline.Members, func(m OutlineMember) bool { return m.ID == h.Member })
+}
+
+// isRemoved reports whether the member knows that it was removed. A restore by etcdctl 3.4 can give a member an ID that the
+// database still marks as removed. Before 3.6, etcd ignores that mark, and takes its members from the raft snapshot and the WAL.
+func (h *Observation) isRemoved() bool {
+	ignoresMark := h.isListed() && h.Outline.minor() < 6
+	return slices.Contains(h.Gone, h.Member) && !ignoresMark
 }
 
 // receivedName is the name of the database that the leader has sent with the raft snapshot at an index.
