@@ -55,6 +55,7 @@ var securedClusters = map[string]secured{
 			{"provision-member", []string{"--var", "new=demo-etcd-4", "--var", "directory=/tmp"}, ""},
 			{"start-member", []string{"--var", "hosts=demo-etcd-2"}, ""},
 			{"change-address", []string{"--var", "hosts=demo-etcd-2"}, ""},
+			{"stop-member", []string{"--var", "hosts=demo-etcd-2"}, ""},
 			{"stop-stray", []string{"--var", "hosts=demo-etcd-4"}, ""},
 			{"disarm-alarm", []string{"--var", "alarm=NOSPACE"}, ""},
 			{"end-downgrade", nil, ""},

@@ -63,6 +63,7 @@ var jobs = []job{
 		spoil: `exec sed -i -E '/listen_peer_urls/s/\.12:/.1:/' $ETCDPLAY_INVENTORY`, // another member listens there
 	},
 	{run: "bootstrap", up: "--members 0 --spares 3", spoil: strings.ReplaceAll(spoilSpare, "etcd-4", "etcd-3")},
+	{run: "stop-member --var hosts=demo-etcd-2"},
 	{run: "start-member --var hosts=demo-etcd-2", before: "etcdplay run mask.hcl --yes"},
 	{
 		run: "stop-stray --var hosts=demo-etcd-4", up: "--members 4",

@@ -87,6 +87,7 @@ func TestCopiesHaveTheJobOfTheirOriginal(t *testing.T) {
 		"scale":           {"new=spare", "new=a"},
 		"schedule":        {"name=etcdplay-nightly program=/bin/etcdplay"},
 		"start-member":    {"hosts=a"},
+		"stop-member":     {"hosts=a"},
 		"stop-stray":      {"hosts=spare"},
 		"undo-restore":    {"run=20260101-000000-abcd"},
 		"upgrade":         {"to=3.6.16"},

@@ -74,6 +74,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 		{name: "free-space", summary: "make a full database accept writes again", Example: `etcdplay run free-space`},
 		{name: "disarm-alarm", summary: "disarm an alarm whose cause is gone", Example: `etcdplay run disarm-alarm --var alarm=NOSPACE`},
 		{name: "end-downgrade", summary: "cancel a downgrade that was left enabled", Example: `etcdplay run end-downgrade`},
+		{name: "stop-member", summary: "stop members, which keep their data", Example: `etcdplay run stop-member --var hosts=etcd-2`},
 		{name: "stop-stray", summary: "stop etcd on hosts that are not members", Example: `etcdplay run stop-stray --var hosts=etcd-4`},
 		{name: "restore-keys", summary: "bring back deleted keys, while the cluster serves", Example: `etcdplay run restore-keys --var prefix=/service/
 etcdplay plan restore-keys --var 'prefix=/registry/*/shop/' --var from=2026-12-24`},
