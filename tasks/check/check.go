@@ -47,6 +47,7 @@ func Run(ctx context.Context, l engine.Look, endpoints []string, o Options) (Rep
 	if err := reading.Finish(ctx, diagnose.ChooseFocus(reading.Facts)); err != nil {
 		return Report{}, err
 	}
+	reading.TryPeers(ctx, diagnose.ChoosePeerURLs(reading.Facts))
 	reading.Watch(ctx, diagnose.Judge(reading.Facts).MayTestWrites())
 	if o.TrialTime > 0 {
 		reading.TrySalvages(ctx, diagnose.Judge(reading.Facts).Salvageable)
@@ -81,7 +82,7 @@ func judge(f facts.Facts) Report {
 	w := wording.New(d)
 	return Report{
 		Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
-		Cluster: f.Cluster, Members: f.Members, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
+		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
 	}
 }
 

@@ -12,6 +12,7 @@ var priorities = map[string]recovery.Priority{
 	"resume":               recovery.ResumingRun,
 	"abort":                recovery.AbortingRun,
 	"renew-certificates":   recovery.RenewingCertificates,
+	"stop-member":          recovery.Stopping,
 	"start-member":         recovery.Starting,
 	"force-new-cluster-v2": recovery.Recovering,
 	"recover-quorum-v3":    recovery.Recovering,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
 )
 
@@ -18,6 +19,7 @@ type Report struct {
 	Members  []MemberFacts // in the order of Cluster.Members
 	Hosts    []HostFacts   // in the order of Options.Hosts
 	Speed    *Speed        // nil without Options.SampleTime, or if the members are not known
+	Leases   etcd.Leases
 	At       time.Time
 	Took     time.Duration
 

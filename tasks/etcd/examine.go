@@ -30,6 +30,7 @@ type Examination struct {
 
 	History  compaction.History `json:",omitzero"` // its old revisions, and who compacts them
 	Database DatabaseFacts      `json:",omitzero"` // of the leader
+	Leases   Leases             `json:",omitzero"`
 }
 
 // MemberFacts is what a member says of itself, beside its state in the survey. A value
@@ -41,6 +42,10 @@ type MemberFacts struct {
 	Size  int64 // of the database file, in bytes
 	InUse int64 // the part of Size that has data; the rest is left from deleted data
 	Quota int64 // the size from which on the cluster refuses writes
+
+	Memory        int64 // resident, in bytes
+	Watchers      int64 // if WatchersKnown
+	WatchersKnown bool
 
 	Certificates []Certificate
 
@@ -64,7 +69,8 @@ type MemberFacts struct {
 	Keys          int64 // in the database
 	Revisions     int64 // since the last compaction, so that their history is kept
 
-	history compaction.History
+	history     compaction.History
+	addedLeases int64 // granted, less those that were revoked or have expired
 }
 
 // Latency is how long something takes.
@@ -118,6 +124,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	}
 	all.Go(func() { e.Database = examineDatabase(ctx, a, e.Cluster, compare) })
 	e.Members = lists.MapParallel(e.Cluster.Members, func(m world.Member) MemberFacts { return examineMember(ctx, a, m) })
+	all.Go(func() { e.Leases = countLeases(ctx, a, e.Cluster, e.Members) })
 	e.History = examineHistory(ctx, a, e.Members)
 	all.Wait()
 	e.Cluster.Version = version
@@ -212,6 +219,7 @@ func (f *MemberFacts) readMetrics(m metrics, clock clocks) {
 	f.Fsync, f.Commit = m.latency("etcd_disk_wal_fsync_duration_seconds"), m.latency("etcd_disk_backend_commit_duration_seconds")
 	f.LeaderChanges = int(m.value("etcd_server_leader_changes_seen_total"))
 	f.readHistory(m)
+	f.readUsage(m)
 	for _, one := range m["etcd_network_peer_round_trip_time_seconds"].GetMetric() {
 		for _, label := range one.Label {
 			if label.GetName() == "To" {

@@ -69,6 +69,8 @@ func readMetrics(ctx context.Context, a *access.Cluster, dial access.Dialer, url
 // usedMetrics is how the names begin of what this package reads. A member publishes ten times as much, and to
 // parse all of it takes longer than the rest of a check.
 var usedMetrics = []string{
+	"etcd_debugging_lease_granted_total",
+	"etcd_debugging_lease_revoked_total",
 	"etcd_debugging_mvcc_compact_revision",
 	"etcd_debugging_mvcc_current_revision",
 	"etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
@@ -90,6 +92,7 @@ var usedMetrics = []string{
 	"etcd_server_slow_apply_total",
 	"grpc_server_started_total",
 	"process_cpu_seconds_total",
+	"process_resident_memory_bytes",
 	"process_start_time_seconds",
 }
 

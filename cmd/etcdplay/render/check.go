@@ -50,7 +50,7 @@ func (p Paint) Check(r check.Report, width int) string {
 	if r.Speed != nil {
 		b.WriteString("\n" + p.speedTable(*r.Speed, width))
 	} else if p.Verbose && len(r.Cluster.Members) > 0 {
-		b.WriteString("\n" + p.memberTable(r))
+		b.WriteString("\n" + p.memberTable(r) + "\n" + p.usageTable(r))
 	}
 	return b.String()
 }

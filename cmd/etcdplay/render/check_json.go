@@ -18,6 +18,7 @@ type VerdictRecord struct {
 	Quorum   *BudgetRecord  `json:"quorum,omitempty"`
 	Members  []MemberRecord `json:"members"`
 	Findings int            `json:"findings"`
+	Leases   *int64         `json:"leases,omitempty"` // left out if etcd has not listed them
 }
 
 // MemberRecord is one member in a VerdictRecord.
@@ -37,6 +38,9 @@ type MemberRecord struct {
 	Fsync  float64    `json:"fsync_p99_seconds,omitempty"`
 	Commit float64    `json:"commit_p99_seconds,omitempty"`
 	Until  *time.Time `json:"certificate_until,omitempty"` // the first of its certificates and their authorities
+
+	Memory   int64  `json:"memory,omitempty"` // resident, in bytes
+	Watchers *int64 `json:"watchers,omitempty"`
 }
 
 // FindingRecord is the data of a record of type finding.
@@ -87,11 +91,17 @@ func CheckRecords(r check.Report) []Record {
 	if r.Cluster.Known {
 		v.Quorum = budgetRecord(new(r.Cluster.Budget()))
 	}
+	if r.Leases.IsExact {
+		v.Leases = &r.Leases.Count
+	}
 	for _, m := range r.Cluster.Members {
 		f := factsOf(r, m.ID)
 		one := MemberRecord{
 			ID: m.ID, Name: m.Name, Role: memberRole(r.Cluster, m), Serves: m.Health == world.Healthy, Why: m.Why, Version: m.Version, Lag: m.Lag,
-			Size: f.Size, InUse: f.InUse, Quota: f.Quota, Fsync: f.Fsync.P99.Seconds(), Commit: f.Commit.P99.Seconds(),
+			Size: f.Size, InUse: f.InUse, Quota: f.Quota, Fsync: f.Fsync.P99.Seconds(), Commit: f.Commit.P99.Seconds(), Memory: f.Memory,
+		}
+		if f.WatchersKnown {
+			one.Watchers = &f.Watchers
 		}
 		if end := firstExpiry(f); !end.IsZero() {
 			one.Until = &end

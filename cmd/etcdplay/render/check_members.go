@@ -32,6 +32,25 @@ func (p Paint) memberTable(r check.Report) string {
 	return p.fitColumns(rows)
 }
 
+// usageTable lists what clients can leak.
+func (p Paint) usageTable(r check.Report) string {
+	rows := [][]string{{"member", "memory", "watchers"}}
+	for _, m := range r.Cluster.Members {
+		f, watchers := factsOf(r, m.ID), "-"
+		if f.WatchersKnown {
+			watchers = fmt.Sprint(f.Watchers)
+		}
+		rows = append(rows, []string{r.Cluster.UniqueLabel(m), sizeOrDash(f.Memory), watchers})
+	}
+	leases := "not known"
+	if r.Leases.IsExact {
+		leases = fmt.Sprint(r.Leases.Count)
+	} else if r.Leases.Count > 0 {
+		leases = fmt.Sprint("at least ", r.Leases.Count)
+	}
+	return p.fitColumns(rows) + "\nLeases: " + leases + "\n"
+}
+
 // factsOf returns what the member with this ID says of itself; zero values if nothing.
 func factsOf(r check.Report, id string) check.MemberFacts {
 	if i := slices.IndexFunc(r.Members, func(f check.MemberFacts) bool { return f.ID == id }); i >= 0 {

@@ -66,12 +66,14 @@ var needs = map[check.Need]string{
 
 func (e RepairEnd) describe() string {
 	hosts := map[check.Need][]string{}
+	var todo []string
 	for _, f := range e.Faults {
-		if f.Need != "" {
+		if f.Code == "database-damaged" { // there is nothing to decide yet
+			todo = append(todo, "stop etcd on all members, so that the damaged database can be salvaged")
+		} else if f.Need != "" {
 			hosts[f.Need] = append(hosts[f.Need], f.Hosts...)
 		}
 	}
-	var todo []string
 	for _, need := range slices.Sorted(maps.Keys(hosts)) {
 		text := needs[need]
 		if on := slices.Compact(slices.Sorted(slices.Values(hosts[need]))); len(on) > 0 {

@@ -35,7 +35,8 @@ type member struct {
 	Host
 	id, cluster uint64
 	leads       bool
-	ours        bool // it has the first key of the drill
+	ours        bool   // it has the first key of the drill
+	committed   uint64 // its raft index
 }
 
 // request is some requests to one member.
@@ -112,7 +113,7 @@ func (d *Drill) look(ctx context.Context) (all []member, others error) {
 				}
 				found[i] = member{
 					Host: h, id: read.Header.MemberId, cluster: read.Header.ClusterId, leads: state.Leader == read.Header.MemberId,
-					ours: len(read.Kvs) == 1 && string(read.Kvs[0].Value) == d.written[firstKey],
+					ours: len(read.Kvs) == 1 && string(read.Kvs[0].Value) == d.written[firstKey], committed: state.RaftIndex,
 				}
 				return nil
 			})

@@ -23,6 +23,9 @@ func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (
 	begin := func(playbook string) {
 		d.result.Steps = append(d.result.Steps, playbook)
 		ours := slices.DeleteFunc(d.serving(ctx), func(m member) bool { return !m.ours })
+		if playbook == "stop-member" {
+			ours = dropAheadOfLeader(ours)
+		}
 		s = &step{playbook: playbook, before: len(ours)}
 	}
 	if playbook != "" {
@@ -53,6 +56,17 @@ func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (
 		d.judgeStep(ctx, s)
 	}
 	return end, err
+}
+
+// dropAheadOfLeader leaves out the members that have committed more entries than their leader. They answer reads, but from
+// another history, so stopping them is no harm.
+func dropAheadOfLeader(all []member) []member {
+	i := slices.IndexFunc(all, func(m member) bool { return m.leads })
+	if i < 0 {
+		return all
+	}
+	leader := all[i]
+	return slices.DeleteFunc(all, func(m member) bool { return m.committed > leader.committed })
 }
 
 // judgeStep applies the rule Harm to a step that has ended; s may be nil.

@@ -77,6 +77,9 @@ var fixed = []string{
 	"seed=426215723 members=3 release=3.5.16 promoted=0 debian=false tls=false auth=false id=true cut=false faults=frozen@1,3+program-newer@3",
 	"seed=516692744 members=3 release=3.5 promoted=0 debian=false tls=true auth=true id=true cut=true faults=learner-left@1+program-damaged@1",
 	"seed=889096654 members=3 release=3.5.16 promoted=1 debian=false tls=true auth=true id=true cut=false faults=data-of-other-cluster@1+program-damaged@3",
+	"seed=530790080 members=3 release=3.6 promoted=0 debian=false tls=false auth=true id=true cut=false faults=address-changed@1,2,3+log-missing@1,2,3",
+	"seed=530790081 members=3 release=3.7 promoted=0 debian=true tls=false auth=false id=false cut=true faults=address-changed@1,2,3+log-missing@1,2,3",
+	"seed=940425139 members=3 release=3.4 promoted=0 debian=false tls=true auth=false id=false cut=false faults=server-certificate-expired@1+data-old@2,3",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.

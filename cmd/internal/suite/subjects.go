@@ -89,7 +89,7 @@ var groups = []group{
 	{subject: "speed", pkg: "labtest", tests: "TestSlow|TestNotSlow", weight: all, tools: labTools},
 	{subject: "progress", pkg: "labtest", tests: "TestProgress", tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", list: variants(3), tools: labTools},
-	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause)", tools: labTools},
+	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause|PeerFaults|LostAddress)", tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLabMixedHosts", tools: []string{"etcd", "lab/trixie"}},
 	{subject: "lab", pkg: "labtest", tests: "TestLabSecured", list: variants(2), search: 1, tools: labTools},
 	{subject: "lab", pkg: "labtest", list: variants(2), tools: labTools},

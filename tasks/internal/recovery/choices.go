@@ -7,6 +7,7 @@ const (
 	Resume     Action = iota // continue the run that holds the machine
 	Start                    // etcd on the machines
 	Restart                  // the same
+	Stop                     // etcd on the machine, which keeps its member and its data
 	Readdress                // give the members the peer URLs of their machines
 	MoveLeader               // to the machine
 	Promote                  // the learner
@@ -33,6 +34,7 @@ var actions = [...]struct {
 	Resume:         {"resume the run", view.resumeForMember, view.resumeForQuorum},
 	Start:          {"start etcd", view.startMember, view.startForQuorum},
 	Restart:        {"restart etcd", view.restartMember, view.restartForQuorum},
+	Stop:           {"stop etcd", view.stopMember, needsQuorum},
 	Readdress:      {"change the peer URLs", view.readdressMember, view.readdressForQuorum},
 	MoveLeader:     {"move the leadership", view.moveLeader, needsQuorum},
 	Promote:        {"promote the learner", view.promoteLearner, needsQuorum},

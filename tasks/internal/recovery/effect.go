@@ -11,6 +11,7 @@ import (
 var harms = []func(State, *Machine) bool{
 	State.lacksQuorum,
 	State.isHeldByRun,
+	State.locksOwnWrites,
 	State.hasWritesOfItsOwn,
 	State.hasOldAddress,
 	State.hasUnusableData,
@@ -27,6 +28,8 @@ func (s State) lacksQuorum(*Machine) bool { return !s.hasQuorum() }
 func (State) isHeldByRun(m *Machine) bool { return m.Host == Held }
 
 func (s State) hasWritesOfItsOwn(m *Machine) bool { return m.Diverged || s.IsAhead(m) }
+
+func (State) locksOwnWrites(m *Machine) bool { return m.LocksOwnWrites }
 
 func (State) hasOldAddress(m *Machine) bool { return m.HasMoved() }
 
@@ -72,6 +75,8 @@ func (s State) apply(step Step) State {
 			m.Host = Usable
 		case Start, Restart:
 			m.start()
+		case Stop:
+			m.stop()
 		case Readdress:
 			m.Address = Same
 			m.start()
@@ -101,6 +106,13 @@ func (m *Machine) start() {
 	if m.Process != Serving {
 		m.Process = Waiting
 	}
+}
+
+func (m *Machine) stop() {
+	m.Evidence = world.HostEvidence{}
+	m.Process = Stopped
+	m.LocksOwnWrites = false
+	m.Copy.Readable = true
 }
 
 func (m *Machine) retire() {

@@ -47,6 +47,7 @@ func listConditions() []condition {
 		{"ahead", at(Stopped, Own, 70)},
 		{"ahead at the same index", with(at(Stopped, Own, 70), func(m *Machine) { m.Copy.Applied = 2 * served })},
 		{"diverged", with(at(Stopped, Own, 40), func(m *Machine) { m.Diverged = true })},
+		{"runs on diverged data", with(at(Silent, Own, 70), func(m *Machine) { m.Diverged, m.LocksOwnWrites, m.Copy.Readable = true, true, false })},
 		{"silent", at(Silent, Own, served)},
 		{"waits behind", at(Waiting, Behind, 10)},
 		{"has a leader, and a cut log", with(at(Waiting, Useless, served), func(m *Machine) { m.Member.Leader = "a" })},

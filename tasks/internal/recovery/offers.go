@@ -18,7 +18,7 @@ func (all Steps) Select(on *Machine, actions ...Action) Steps {
 
 // ForHost is for a host on which no member serves, in a cluster with a quorum.
 func (all Steps) ForHost(m *Machine) Steps {
-	steps := all.Select(m, Resume, Start, Restart, Retire, Remove, Replace, RemoveToRejoin, Join, Rebuild).withoutRefusedAlternatives()
+	steps := all.Select(m, Resume, Start, Restart, Stop, Retire, Remove, Replace, RemoveToRejoin, Join, Rebuild).withoutRefusedAlternatives()
 	steps = lists.Filter(steps, func(s Step) bool { return s.Doubt != HostFirst || m.Host == Usable })
 	cannotRunEtcd := m.Host == Unread || m.Host == Blocked
 	switch {

@@ -9,6 +9,7 @@ const (
 	ResumingRun Priority = iota + 1
 	AbortingRun
 	RenewingCertificates
+	Stopping // which makes the data of a member readable
 	Starting
 
 	// A new cluster makes the repair of single members needless.

@@ -48,7 +48,7 @@ func (e *explorer) checkPlaybook(s State, step Step, path []string) {
 	e.forbid("a step has no reason", step.Reason == "", path)
 	switch step.Action {
 	case Resume, Start: // they need no quorum
-	case Restart:
+	case Restart, Stop:
 		for _, m := range step.On {
 			e.forbid("start-member may not stop the member", serves && !s.listCluster().MayStop(m.Member.Host, "", false).OK(), path)
 		}

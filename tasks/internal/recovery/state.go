@@ -47,6 +47,7 @@ type Machine struct {
 	RestartedInVain   bool // a restart has not helped, and nothing has changed since
 	HasLostWrites     bool // it is a backup of the history that the members have lost, so their revisions say nothing
 	Diverged          bool // its data may have writes that are in no other history
+	LocksOwnWrites    bool // it has Diverged, and an etcd that can get no quorum keeps its database from being read
 	NeedsInspection   bool // the true data may be elsewhere on the host, or a trial shows that no new member would run there
 }
 

@@ -42,6 +42,18 @@ func (v view) restartMember(m *Machine) choice {
 	return no("etcd is not known to hang")
 }
 
+func (v view) stopMember(m *Machine) choice {
+	switch {
+	case !m.LocksOwnWrites:
+		return no("etcd does not lock a database with writes that the cluster lacks")
+	case !m.isDown():
+		return no("the member is not known to be down")
+	case m.Host != Usable:
+		return no("the host cannot be read, or cannot run etcd now")
+	}
+	return yes("the member cannot follow the leader, and locks a database with writes that the cluster lacks")
+}
+
 // whyNoRestart returns why a restart of an etcd that does not serve would be of no use; "" if it may help.
 func whyNoRestart(m *Machine) string {
 	switch {
@@ -218,7 +230,7 @@ func (v view) whyDataMustStay(m *Machine) string {
 		return "etcd is making progress"
 	case m.Data == Unsafe:
 		return "the cluster can neither keep nor replace this member"
-	case v.IsAhead(m):
+	case v.IsAhead(m), m.LocksOwnWrites:
 		return "the data has writes that the cluster lacks"
 	}
 	return ""

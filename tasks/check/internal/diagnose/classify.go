@@ -117,6 +117,7 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 	m.RestartedInVain = h.RestartedInVain != ""
 	m.Data = j.classifyData(member)
 	m.Address = j.classifyAddress(member)
+	m.LocksOwnWrites = m.Diverged && j.runsWithoutOwnQuorum(h)
 
 	isOutsideInventory := j.HasInventory() && j.Spec(member.Host) == nil
 	votesOnSpare := member.Host != "" && !member.Learner && serves
@@ -124,7 +125,7 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 		m.Role = recovery.Unlisted
 	}
 
-	isCutOff := len(j.findCutHosts(h)) > 0 || (j.HasQuorum() && j.isDisconnected(member))
+	isCutOff := j.isCutOff(h) || (j.HasQuorum() && j.isDisconnected(member))
 	m.Disconnected = !serves && isCutOff
 
 	hasUnreadData := h.WasRead() && !m.Stored.Known && m.Data != recovery.Useless
@@ -157,8 +158,14 @@ func (j *judge) classifyProcess(m world.Member, onHost recovery.Process) recover
 
 // mayServeOthers reports whether a member's silence, beside a quorum, is no proof that it is down.
 func (j *judge) mayServeOthers(m world.Member) bool {
-	quorumHasSilentVoters := j.Cluster.Budget().Tolerance() < 0
-	return quorumHasSilentVoters || j.isUnasked(m) || j.explainsSilence(j.MemberFacts(m.ID).Certificates)
+	return j.mayBeInQuorum(m) || j.isUnasked(m) || j.explainsSilence(j.MemberFacts(m.ID).Certificates)
+}
+
+// mayBeInQuorum reports whether the quorum has voters that do not answer here, and the member's host leaves it open
+// that the member is one of them.
+func (j *judge) mayBeInQuorum(m world.Member) bool {
+	h := j.Host(m.Host)
+	return j.Cluster.Budget().Tolerance() < 0 && !h.IsIdle() && !h.Frozen
 }
 
 func (j *judge) classifyAddress(m world.Member) recovery.Address {

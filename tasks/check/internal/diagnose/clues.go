@@ -49,6 +49,8 @@ func (j *judge) isExplained(d Down) bool {
 	switch {
 	case d.Host.HeldBy != "" || d.Host.Masked != "":
 		return true
+	case d.Obstacle != nil && d.Obstacle.Kind == AddressLost:
+		return true
 	case d.Obstacle != nil: // what is wrong with the settings or the binary may be the effect of another edit
 		return d.Obstacle.Need != NeedSettings && d.Obstacle.Need != NeedProgram
 	}

@@ -32,6 +32,7 @@ const (
 	FixUnderManager
 	ChooseData
 	ChooseDataAndStop
+	StopToReadData
 	KeepNewerData
 	CorrectAddress
 	ReconnectMember
@@ -66,6 +67,10 @@ const (
 	ListHostAsMember
 	StartAndAddHost
 
+	// For the PeerFaults of a finding.
+	FixPeerFaults
+	ResetListeners
+
 	// For an outage.
 	ResumeOutage // RunID
 	MoveAddresses
@@ -93,6 +98,7 @@ const (
 	PinRightCluster
 	ChooseCluster
 	CheckPinnedID
+	PinBootstrappedID // Hosts
 	CorrectTypo
 	ResumeMove // RunID
 

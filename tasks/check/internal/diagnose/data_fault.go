@@ -24,6 +24,7 @@ const (
 	DataDamaged
 	RevisionsMissing
 	WALTruncated
+	WALBootstrapped
 	RaftSnapshotMissing
 	ElectedOnOldWAL
 	DataOfRemovedMember
@@ -68,6 +69,8 @@ func (j *judge) findStoredFault(m world.Member, h *facts.Host) DataFault {
 		return RevisionsMissing
 	case d.IsLogCut() && !j.canFillWAL(h):
 		return WALTruncated
+	case d.Member != "" && d.Cluster == "":
+		return WALBootstrapped
 	case d.Snap == 0 && exitedOnMissingSnapshot(h):
 		return RaftSnapshotMissing
 	case j.wasElectedOnOldWAL(d):

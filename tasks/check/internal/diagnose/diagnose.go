@@ -46,6 +46,8 @@ type judge struct {
 	doubts  map[string]*Obstacle // by host; see findDoubt
 	state   recovery.State
 	steps   recovery.Steps // all that may help
+
+	peerFaults []PeerFault
 }
 
 // Judge finds what is wrong. The same facts always have the same diagnosis.
@@ -55,6 +57,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.Status = j.findStatus()
 	j.Tolerance = j.tolerance()
 	j.members = j.listMembers()
+	j.peerFaults = j.listPeerFaults()
 	j.state = j.classify()
 	j.steps = j.state.ListSteps()
 	j.Salvageable = j.listSalvageable()
@@ -81,6 +84,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.judgeSpace()
 		j.judgePace()
 		j.judgeSpeed()
+		j.judgeUsage()
 		j.judgeClocks()
 		j.judgeBackups()
 		j.judgeV2Keys()

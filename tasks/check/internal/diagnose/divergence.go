@@ -1,8 +1,11 @@
 package diagnose
 
 import (
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // Divergence is why the data on a host may have writes that are nowhere else, although the cluster is not behind it.
@@ -67,4 +70,19 @@ func (j *judge) mayBeRightCluster(h *facts.Host) bool {
 	hasOtherCluster := h.Data != nil && h.Data.Cluster != "" && h.Data.Cluster != j.ID
 	isConfirmed := j.PinnedID() != "" || (newest != nil && newest.ClusterID == j.ID)
 	return hasOtherCluster && !isConfirmed
+}
+
+// runsWithoutOwnQuorum reports whether etcd has the host's database open, with the members of the live cluster. A majority
+// of these serves without it, so it cannot be part of a second cluster that accepts writes.
+func (j *judge) runsWithoutOwnQuorum(h *facts.Host) bool {
+	o := h.Outline()
+	if o == nil || !h.Runs() || !h.Data.Locked || !j.isOwnData(h) {
+		return false
+	}
+	voters := lists.Filter(o.Members, func(m snapshot.OutlineMember) bool { return !m.Learner })
+	available := lists.Count(voters, func(stored snapshot.OutlineMember) bool {
+		m := j.memberWith(stored.ID)
+		return m == nil || m.Health != world.Healthy
+	})
+	return len(voters) > 0 && available < world.Quorum(len(voters))
 }

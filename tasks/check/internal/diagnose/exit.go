@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -43,6 +44,17 @@ func exitedOnSettings(h *facts.Host) bool { return settingWords.MatchString(h.Fa
 var v2Words = lazyregexp.New(`illegal v2store content|disallowed (custom content in v2store|v2 WAL)`)
 
 func exitedOnV2Data(h *facts.Host) bool { return v2Words.MatchString(h.Failure) }
+
+var bindWords = lazyregexp.New(`listen tcp[46]? (\S+): bind: cannot assign requested address`)
+
+// findUnboundAddress returns the address that the kernel has refused to etcd as not its own; zero if there is none.
+func findUnboundAddress(h *facts.Host) netip.Addr {
+	found := bindWords.FindStringSubmatch(h.Failure)
+	if found == nil {
+		return netip.Addr{}
+	}
+	return facts.AddressOf("tcp://" + found[1])
+}
 
 func exitedOnTakenPort(h *facts.Host) bool {
 	return strings.Contains(h.Failure, "address already in use")

@@ -22,6 +22,7 @@ type Finding struct {
 	Divergence Divergence  // why Host may have writes that are nowhere else
 	Doubts     []*Obstacle // why data is not given up automatically; their fixes replace Cure
 	Clues      []Clue
+	PeerFaults []PeerFault   // that no earlier finding has
 	Progress   []Progress    // of members that will serve if they are left alone
 	Delay      time.Duration // roughly what a cause of slowness adds to a write; it orders those findings
 
@@ -124,6 +125,9 @@ func (f *Finding) adviseFix(o *Obstacle) {
 	f.Cure = Cure{Kind: FixObstacle, Obstacle: o}
 	f.require(o.Need, o.Host.Name)
 	f.Passing = o.isStall()
+	if o.Kind == AddressLost && len(o.Items) > 0 {
+		f.show(Remedy{Verb: "run", Playbook: "change-address", Vars: []string{"hosts=" + listHosts(o.Items)}})
+	}
 }
 
 func (f *Finding) show(runs ...Remedy) *Finding {

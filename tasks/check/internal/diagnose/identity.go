@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -72,8 +73,31 @@ func (j *judge) isOwnData(h *facts.Host) bool {
 	}
 	own := j.memberOn(h.Name)
 	isKnownOnlyByAddress := own != nil && own.ID == ""
-	return slices.ContainsFunc(d.Outline.Members, func(m snapshot.OutlineMember) bool {
-		return j.memberWith(m.ID) != nil || (isKnownOnlyByAddress && sharesURL(m.PeerURLs, j.Spec(h.Name).Member.PeerURLs))
+	switch {
+	case slices.ContainsFunc(d.Outline.Members, func(m snapshot.OutlineMember) bool { return j.memberWith(m.ID) != nil }):
+		return true
+	case !isKnownOnlyByAddress:
+		return false
+	case j.anyHost(j.listsInventoryURL):
+		return j.listsInventoryURL(h)
+	}
+	// All hosts have new addresses, and none has a WAL of this cluster.
+	return j.listsHost(h, func(m snapshot.OutlineMember, spec engine.HostSpec) bool {
+		return m.Name == cmp.Or(spec.Member.Name, spec.Name)
+	})
+}
+
+func (j *judge) listsInventoryURL(h *facts.Host) bool {
+	return j.listsHost(h, func(m snapshot.OutlineMember, spec engine.HostSpec) bool {
+		return sharesURL(m.PeerURLs, spec.Member.PeerURLs)
+	})
+}
+
+// listsHost reports whether the database on h has a member that fits a host of the inventory.
+func (j *judge) listsHost(h *facts.Host, fits func(snapshot.OutlineMember, engine.HostSpec) bool) bool {
+	o := h.Outline()
+	return o != nil && slices.ContainsFunc(o.Members, func(m snapshot.OutlineMember) bool {
+		return slices.ContainsFunc(j.InventoryHosts, func(spec engine.HostSpec) bool { return fits(m, spec) })
 	})
 }
 
@@ -141,12 +165,12 @@ func (j *judge) listStoredMembers() []world.Member {
 		}
 		c.Members = append(c.Members, m)
 	}
-	// A host with a new address and a damaged WAL shows its member only by the name.
+	// A host with a new address and a damaged or new WAL shows its member only by the name.
 	for i, m := range c.Members {
 		for _, h := range j.InventoryHosts {
 			d := j.Host(h.Name).Data
 			areUnmatched := m.Host == "" && c.OnHost(h.Name) == nil
-			lacksMemberID := d != nil && d.Member == ""
+			lacksMemberID := d != nil && (d.Member == "" || (d.LogLacksWrites && c.Member(d.Member) == nil))
 			if areUnmatched && lacksMemberID && m.Name == cmp.Or(h.Member.Name, h.Name) {
 				c.Members[i].Host = h.Name
 			}

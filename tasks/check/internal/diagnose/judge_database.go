@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
@@ -16,7 +17,9 @@ func (j *judge) judgeDatabase() {
 		f := j.add(Critical, "log-incomplete", j.LabelOf(*m), SkipsWrites{})
 		j.offerSteps(f, j.steps.Select(findMachine(j.state, *m), recovery.Rebuild))
 	case j.servesDamage() && !isOutvoted && m.Lacks == 0:
-		j.add(Critical, "database-damaged", j.LabelOf(*m), ServesDamage{}).require(NeedData)
+		hosts := lists.Without(lists.Map(j.members, j.hostOf), "")
+		stop := j.newRemedy(StopsCluster, "stop-member", "hosts="+listHosts(hosts), "allow_downtime=true").leaveToPerson()
+		j.add(Critical, "database-damaged", j.LabelOf(*m), ServesDamage{}).require(NeedData).show(stop).offer(stop)
 	case d.Unread != "" && (j.Data == nil || j.Data.Denied == ""):
 		j.add(Note, "data-not-compared", j.LabelOf(*m), DatabaseUnread{})
 	}

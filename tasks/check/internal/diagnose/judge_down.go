@@ -25,7 +25,7 @@ func (j *judge) judgeDown(m world.Member) {
 	case down.NeverServed:
 		code, p = "member-not-started", MemberNotStarted{endsTolerance}
 	}
-	if j.Cluster.Budget().Tolerance() < 0 {
+	if j.mayBeInQuorum(m) {
 		f := j.add(Warning, code, j.LabelOf(m), MemberHidden{down})
 		f.Passing = true
 		return
@@ -57,6 +57,9 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.Logs = []string{h.Name}
 	case obstacle != nil && m.Role != recovery.Superseded:
 		f.adviseFix(obstacle)
+	case len(steps.Select(m, recovery.Stop)) > 0:
+		f.Divergence = j.findDivergence(h)
+		f.advise(StopToReadData)
 	case m.Diverged && m.Host != recovery.Held:
 		f.Divergence = j.findDivergence(h)
 		f.advise(ChooseData).require(NeedData, h.Name)
@@ -78,6 +81,7 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.advise(ReconnectMember)
 	default:
 		f.advise(ReconnectHost, j.findCutHosts(h)...).require(NeedNetwork, h.Name)
+		j.advisePeerFaults(f, j.listFaultsOf(h.Name))
 	}
 	j.offerSteps(f, steps)
 	j.noteRejections(f, m)

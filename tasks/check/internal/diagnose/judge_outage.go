@@ -60,7 +60,7 @@ func (j *judge) addOutage(v recovery.Voters, needsAddresses bool) *Finding {
 		}
 	}
 	if needsAddresses {
-		p.Moved = hostsOn(v.Scattered())
+		p.Moved = membersOf(v.Scattered())
 	}
 	code, suspects := "no-leader", j.members
 	if p.Running < p.Quorum {
@@ -147,6 +147,9 @@ func (j *judge) adviseElection(f *Finding, v recovery.Voters) {
 	if len(cuts) > 0 {
 		f.Cure = Cure{Kind: ReconnectVoters, Cuts: cuts}
 		f.require(NeedNetwork, ends...)
+	}
+	if slices.ContainsFunc(v.Running, func(m *recovery.Machine) bool { return m.Disconnected }) {
+		j.advisePeerFaults(f, j.peerFaults)
 		return
 	}
 	f.Passing = true

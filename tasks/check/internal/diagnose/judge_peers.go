@@ -97,6 +97,7 @@ func (j *judge) judgePeers() {
 	f.require(need, lists.Without(hostsOf(suspects), "")...)
 	serving := lists.Filter(suspects, func(m world.Member) bool { return m.Health == world.Healthy }) // the others have a finding
 	f.Clues = j.listClues(serving...)
+	j.advisePeerFaults(f, j.peerFaults)
 }
 
 // compareWithHosts reports whether a connection between the hosts of a pair has failed, or else all were tried.

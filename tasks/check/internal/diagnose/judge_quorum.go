@@ -106,6 +106,10 @@ func (j *judge) judgeOtherClusters() {
 		return
 	}
 	f := j.add(Critical, "wrong-cluster", wholeCluster, p).advise(CheckPinnedID).require(NeedData)
+	holders := p.HostsByID[j.findMostHeldID()]
+	if len(holders) > 0 && !slices.ContainsFunc(holders, func(host string) bool { return !j.Host(host).Data.LogLacksWrites }) {
+		f.advise(PinBootstrappedID, holders...)
+	}
 	for _, s := range j.steps.Select(nil, recovery.Recover, recovery.Restore) {
 		f.offer(j.remedyFor(s).only(IfClusterIDIsRight))
 	}

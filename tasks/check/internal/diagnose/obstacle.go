@@ -12,9 +12,10 @@ type Obstacle struct {
 	Kind                ObstacleKind
 	Need                Need
 	Host                *facts.Host
-	Items               []string // the directories, hosts or settings that Kind refers to
-	Installed, Required string   // versions of etcd
-	Blame               Blame    // of SettingsRefused
+	Items               []string     // the directories, hosts or settings that Kind refers to
+	Installed, Required string       // versions of etcd
+	Blame               Blame        // of SettingsRefused
+	Lost                *LostAddress // of AddressLost
 }
 
 // ObstacleKind names an obstacle.
@@ -44,6 +45,7 @@ const (
 	SettingsInvalid
 	OtherDataDir
 	DataDirAbandoned
+	AddressLost
 	PortTaken
 	SettingsRefused
 
@@ -84,6 +86,7 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return nil
 	}
 	incompatible := j.findIncompatibleBinary(h)
+	lostAddress := j.findAddressObstacle(h)
 	blame := j.blameSettings(h)
 	switch {
 	case !h.WasRead() && j.Connection(h.Name).Kind == "none":
@@ -130,6 +133,8 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return newObstacle(h, OtherDataDir, NeedSettings)
 	case h.Abandoned != "": // so the data that was read is not what a run would set aside
 		return newObstacle(h, DataDirAbandoned, NeedSettings)
+	case lostAddress != nil: // another machine may listen at that address by now
+		return lostAddress
 	case isPortTaken(h):
 		return newObstacle(h, PortTaken, NeedNetwork)
 	case blame.mention == byName:

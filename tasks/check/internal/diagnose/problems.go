@@ -22,8 +22,8 @@ type (
 	Outage struct {
 		Voters, Running, Quorum int
 		Down                    []Down
-		Leader                  *world.Member // that a quorum names, although reads time out
-		Moved                   []string      // the hosts whose new addresses keep the members from finding each other
+		Leader                  *world.Member  // that a quorum names, although reads time out
+		Moved                   []world.Member // their new addresses keep the members from finding each other
 	}
 	// HostBlocked is an obstacle during an outage.
 	HostBlocked struct{ Down Down }
@@ -290,6 +290,12 @@ type (
 	SpeedUnmeasured struct{ Refused string }
 	// MetricsUnread is members whose speed is not known.
 	MetricsUnread struct{ Why string }
+	// ManyWatchers is a member with an unusual number. Usual is the median of the other members; 0 without any.
+	ManyWatchers struct{ Count, Usual int64 }
+	// MuchMemory is a member whose database does not explain its resident memory. All are in bytes.
+	MuchMemory struct{ Resident, Usual, Database int64 }
+	// ManyLeases is a cluster with at least so many.
+	ManyLeases struct{ Count, Keys int64 }
 	// ClocksDiffer by at least so much.
 	ClocksDiffer struct {
 		Ahead, Behind string

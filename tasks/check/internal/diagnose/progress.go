@@ -105,7 +105,8 @@ func (j *judge) findStall(h *facts.Host) *Obstacle {
 		return nil
 	}
 	awaitsElection := m.Version != "" && !j.HasQuorum()
-	hasFault := m.Refused || awaitsElection // which explains more than a shortage that may be usual there
+	lacksPeers := j.isCutOff(h) || (!j.HasQuorum() && slices.ContainsFunc(j.members, j.cannotBeReached))
+	hasFault := m.Refused || awaitsElection || lacksPeers // which explains more than a shortage that may be usual there
 	lossy := j.listDroppingPeers(h.Name)
 	switch {
 	case a.LockedBy.PID != 0:
@@ -124,6 +125,12 @@ func (j *judge) findStall(h *facts.Host) *Obstacle {
 		return newObstacle(h, CPUExhausted, NeedCPU)
 	}
 	return nil
+}
+
+// cannotBeReached reports whether the other members are known to wait for this one in vain.
+func (j *judge) cannotBeReached(m world.Member) bool {
+	h := j.Host(m.Host)
+	return j.isCutOff(h) || j.hasMoved(m) || h.HasCertificateProblems()
 }
 
 // isBlockedOnMemory reports whether the kernel holds a thread back until it has reclaimed or swapped in pages.

@@ -42,6 +42,8 @@ const (
 	LosesNothing Cost = iota
 	RestartsMember
 	StartsMembers
+	StopsMember
+	StopsCluster
 	MovesMembers
 	MovesOrRecovers
 	SetsCopyAside // the cluster has all of that data

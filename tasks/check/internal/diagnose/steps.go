@@ -103,6 +103,8 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 	switch s.Action {
 	case recovery.Start, recovery.Restart:
 		r = j.startMembers(hostsOn(s.On)...)
+	case recovery.Stop:
+		r = j.newRemedy(StopsMember, "stop-member", "hosts="+host)
 	case recovery.Readdress:
 		r = j.changeAddresses(hostsOn(s.On), s.Survivor)
 	case recovery.MoveLeader:

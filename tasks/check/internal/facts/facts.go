@@ -38,6 +38,7 @@ type Facts struct {
 	Rejoining      []string // hosts whose members were removed only so that they can join again
 	RenewalVars    []string // variables for renew-certificates, each NAME=VALUE
 	Pace           Pace
+	PeerProbes     []PeerProbe `json:",omitempty"` // only if a member runs, and does not serve or lacks a connection
 	Naming
 	Now time.Time
 }

@@ -88,7 +88,7 @@ type Host struct {
 	Setup Setup // read on all hosts if any of them is examined or disconnected
 
 	// Examined is set if no member serves on the host, or with Focus.AllHosts. The fields below are read only then,
-	// except that a disconnected host also has Journal, BrokenCommand and MayDial.
+	// except that a disconnected host also has Journal, BrokenCommand, Addresses and MayDial.
 	Examined bool
 	Evidence
 	V2            V2
@@ -105,7 +105,8 @@ type Host struct {
 	Confined      string   // why no etcd can work under the limits and the hardening of the unit
 	BrokenCommand string   // the file that the unit starts, if it cannot be run
 	LacksInodes   bool
-	MayDial       bool // sshd lets etcdplay connect from there, so Unreached can be trusted
+	Addresses     []netip.Addr `json:",omitempty"` // of its network interfaces; nil if they are not known
+	MayDial       bool         // sshd lets etcdplay connect from there, so Unreached can be trusted
 }
 
 // V2 is what a host has of the v2 API. The last three fields are read only if it has keys.
@@ -296,3 +297,9 @@ func (h *Host) ListCertificateProblems() []string {
 
 // HasCertificateProblems reports whether ListCertificateProblems has any.
 func (h *Host) HasCertificateProblems() bool { return len(h.ListCertificateProblems()) > 0 }
+
+// LacksAddress reports whether no network interface of the host is shown to have an address.
+func (h *Host) LacksAddress(a netip.Addr) bool {
+	isOfOneHost := a.IsValid() && !a.IsLoopback() && !a.IsUnspecified()
+	return isOfOneHost && len(h.Addresses) > 0 && !slices.Contains(h.Addresses, a.WithZone(""))
+}

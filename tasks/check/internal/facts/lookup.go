@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -179,4 +180,14 @@ func (f Facts) CountV2Keys() (most int) {
 		most = max(most, h.V2.Keys)
 	}
 	return most
+}
+
+// AddressOf returns the IP address in a URL. The result is not valid if the URL has a name.
+func AddressOf(text string) netip.Addr {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil {
+		return netip.Addr{}
+	}
+	address, _ := netip.ParseAddr(u.Hostname()) // zero for a name
+	return address
 }

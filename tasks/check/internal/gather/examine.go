@@ -125,6 +125,7 @@ func (h *hostReader) readClues(ctx context.Context, r conn.Reader, isDisconnecte
 		h.BrokenCommand = p.FindBrokenCommand(ctx)
 	})
 	reading.Go(func() { h.MayDial = mayDial(ctx, r, h.spec.Member.PeerURLs) })
+	reading.Go(func() { h.Addresses = p.ListAddresses(ctx) })
 	if h.DataDir == "" || !h.Examined {
 		return
 	}

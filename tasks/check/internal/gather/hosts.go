@@ -103,7 +103,7 @@ func describeUnread(host string, err error) string {
 	if classifyUnread(err) == facts.TimedOut {
 		return noAnswer
 	} else if err != nil {
-		return strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "), host+": ")
+		return strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "+host+": "), host+": ")
 	}
 	return ""
 }

@@ -22,6 +22,8 @@ var costs = map[diagnose.Cost]string{
 	diagnose.MovesOrRecovers: "Each of these members is restarted. " +
 		"If they do not reach a quorum, the cluster is recovered from one member's data, and the other data is set aside. " +
 		"You must type a confirmation for that.",
+	diagnose.StopsMember:              "Nothing is lost: the member keeps its data, and the cluster has a quorum without it.",
+	diagnose.StopsCluster:             "Nothing is lost, but the cluster is unavailable until it is repaired.",
 	diagnose.SetsCopyAside:            "Nothing is lost, and the host's old data is set aside.",
 	diagnose.RemovesMember:            "Nothing is lost: the cluster continues without that member.",
 	diagnose.RemovesUntilJoin:         "Nothing is lost. The host joins again in a later step.",

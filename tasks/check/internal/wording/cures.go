@@ -25,6 +25,7 @@ const (
 // cures has those that name no host or figure.
 var cures = map[diagnose.CureKind]string{
 	diagnose.ChooseData:              "Decide which data the clients should use, and copy any keys that you need from the other side. If both sides serve, then stop the wrong one.",
+	diagnose.StopToReadData:          "Stop the member, so that its database can be read. The next check shows how to continue with its data.",
 	diagnose.KeepNewerData:           "Do not replace its data: it has writes that the cluster lacks.",
 	diagnose.CorrectAddress:          "Correct its address first.",
 	diagnose.ReconnectMember:         "Fix its connection to the other members first.",
@@ -125,6 +126,8 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 	case diagnose.PowerOnWithoutInventory:
 		return "Check whether the hosts that do not answer are powered off, disconnected or overloaded, and start etcd there again." +
 			describeFirstStart(c.Members) + withInventory
+	case diagnose.FixPeerFaults, diagnose.ResetListeners:
+		return w.describePeerFixes(f)
 	case diagnose.ReconnectVoters:
 		pairs := lists.Map(c.Cuts, func(cut diagnose.Cut) string { return "from " + cut.From + " to " + prose.List(cut.To) })
 		return "There is no connection " + strings.Join(pairs, ", nor ") + ": check the network and the firewalls between their peer URLs."
@@ -142,6 +145,9 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 		return cures[c.Kind] + w.describeSalvages()
 	case diagnose.RecoverWithManager:
 		return "Too few members have their data for a quorum." + w.describeManagedRecovery()
+	case diagnose.PinBootstrappedID:
+		return fmt.Sprintf("The databases on %s are older than their WALs: etcd has probably lost its WAL, and derived a new cluster ID from changed settings. "+
+			"To keep these databases, set id = %q in the inventory's cluster block, and run `%s`.", prose.List(c.Hosts), w.Host(c.Hosts[0]).Data.Cluster, w.Command("repair"))
 	case diagnose.Defragment:
 		return "Defragment the members." + w.pause()
 	case diagnose.RaiseQuota:

@@ -29,7 +29,7 @@ func (w Writer) describeDownWith(d diagnose.Down, onHost string) string {
 		why = "its host does not answer"
 	case !h.WasRead() && strings.Contains(why, h.Why): // the member was to be reached through its host
 		why = h.Why
-	case h.Unread == facts.Unreachable:
+	case h.Unread == facts.Unreachable && strings.HasPrefix(h.Why, "host is "):
 		why += "; its " + h.Why
 	default:
 		why += "; its host: " + unit
@@ -124,6 +124,8 @@ func describeDataFault(d diagnose.Down) string {
 		return "the database is damaged: it lacks " + h.Data.Missing.String()
 	case diagnose.WALTruncated:
 		return fmt.Sprintf("the WAL is truncated: it ends at index %d, but the database is at index %d", h.Data.Index, h.Data.Outline.Applied)
+	case diagnose.WALBootstrapped:
+		return "its WAL was created after its database, for a member that the database does not list"
 	case diagnose.RaftSnapshotMissing:
 		return "the raft snapshot at which its WAL begins is missing"
 	case diagnose.ElectedOnOldWAL:

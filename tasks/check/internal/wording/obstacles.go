@@ -70,6 +70,8 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 		return say(h.OtherDataDir, cureDataDir)
 	case diagnose.DataDirAbandoned:
 		return say(h.Abandoned, cureAbandoned)
+	case diagnose.AddressLost:
+		return w.describeUnbound(o)
 	case diagnose.PortTaken:
 		return say("another process listens at "+h.Listening, "Stop that process.", w.onHost(h.Name, "ss", "-tlnp"))
 	case diagnose.SettingsRefused:

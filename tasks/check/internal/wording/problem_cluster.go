@@ -17,7 +17,7 @@ import (
 func (w Writer) clusterProblem(f *diagnose.Finding) *Text {
 	switch p := f.Problem.(type) {
 	case diagnose.Outage:
-		return say(w.describeOutage(p)+when(len(p.Moved) > 0, fmt.Sprintf(" The peer URLs of %s differ between the inventory and the member list.", prose.List(p.Moved))), "")
+		return say(w.describeOutage(p)+w.describeMoved(p.Moved), "")
 	case diagnose.HostBlocked:
 		return say(fmt.Sprintf("etcd cannot serve on %s: %s.", f.About, cmp.Or(w.describeObstacle(p.Down.Obstacle).Cause, describeUnit(p.Down))), "")
 	case diagnose.LockedOut:
