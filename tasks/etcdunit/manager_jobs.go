@@ -37,8 +37,9 @@ var jobs = map[Job][]string{
 	NoJob: {
 		"backup", "defrag", "defrag-member", "disarm-alarm", "end-downgrade", "free-space", "move-leader", "promote-member", "prune-backups",
 		"purge", "schedule", "snapshot-v3", "leave-member", "stop-stray", "rolling-reboot", "reboot-member", "disable-auth", "restore-keys",
+		"stop-member",
 	},
-	Restart:   {"rolling-restart", "restart-member", "start-member", "stop-member"},
+	Restart:   {"rolling-restart", "restart-member", "start-member"},
 	Configure: {"configure", "configure-member", "enable-jwt", "move-data", "move-data-member"},
 	Replace:   {"replace-member", "join-member"},
 	Remove:    {"remove-member"},

@@ -17,12 +17,21 @@ func (j *judge) judgeDatabase() {
 		f := j.add(Critical, "log-incomplete", j.LabelOf(*m), SkipsWrites{})
 		j.offerSteps(f, j.steps.Select(findMachine(j.state, *m), recovery.Rebuild))
 	case j.servesDamage() && !isOutvoted && m.Lacks == 0:
-		hosts := lists.Without(lists.Map(j.members, j.hostOf), "")
-		stop := j.newRemedy(StopsCluster, "stop-member", "hosts="+listHosts(hosts), "allow_downtime=true").leaveToPerson()
-		j.add(Critical, "database-damaged", j.LabelOf(*m), ServesDamage{}).require(NeedData).show(stop).offer(stop)
+		j.judgeServedDamage(*m)
 	case d.Unread != "" && (j.Data == nil || j.Data.Denied == ""):
 		j.add(Note, "data-not-compared", j.LabelOf(*m), DatabaseUnread{})
 	}
+}
+
+// judgeServedDamage leaves it to a person when the cluster stops. No playbook stops an etcd that another tool runs.
+func (j *judge) judgeServedDamage(m world.Member) {
+	f := j.add(Critical, "database-damaged", j.LabelOf(m), ServesDamage{}).require(NeedData)
+	hosts := lists.Without(lists.Map(j.members, j.hostOf), "")
+	if len(hosts) == 0 || j.ManagedHost().IsObserved() {
+		return
+	}
+	stop := j.newRemedy(StopsCluster, "stop-member", "hosts="+listHosts(hosts), "allow_downtime=true").leaveToPerson()
+	f.show(stop).offer(stop)
 }
 
 func (j *judge) servesDamage() bool { return j.Database.Missing.Count > 0 || j.Database.Damage != "" }
