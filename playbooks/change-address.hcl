@@ -50,6 +50,9 @@ locals {
   # Whether the cluster serves, but at none of the inventory's endpoints. The guard of a restart cannot see it then.
   all_old = anytrue([for s in task.found : s.elsewhere])
 
+  # The inventory may list hosts that have yet to join.
+  is_single = length(cluster.members) == 1 || anytrue([for s in task.found : s.alone == true])
+
   # Members whose restart would cost the quorum. Those that are down are started first, and then it does not.
   needed = [
     for name, s in task.found : name
@@ -86,7 +89,7 @@ phase "survey" {
   # Other guards know a member by its peer URLs, which the member list does not have yet.
   task "assert" "can_restart" {
     locked        = true
-    condition     = length(local.needed) == 0 || length(cluster.members) == 1 || var.allow_downtime
+    condition     = length(local.needed) == 0 || local.is_single || var.allow_downtime
     error_message = "The cluster accepts no writes while ${join(", ", local.needed)} restarts (Q8). Start the members that are down first, or accept the interruption with --var allow_downtime=true."
   }
 
@@ -145,7 +148,7 @@ phase "move" {
       id             = task.found[each.value.name].member_id
       served         = task.found[each.value.name].serves
       restart        = local.quorum && !contains(local.arrived, each.value.name)
-      allow_downtime = var.allow_downtime || length(cluster.members) == 1 || local.all_old
+      allow_downtime = var.allow_downtime || local.is_single || local.all_old
       health_timeout = var.health_timeout
     }
   }

@@ -74,6 +74,7 @@ func TestTypesAreThoseOfTheLanguage(t *testing.T) {
 		"etcd_member_promote change controller retry",
 		"etcd_member_remove destroy controller",
 		"etcd_members read controller retry",
+		"etcd_package read host retry",
 		"etcd_peers read controller retry",
 		"etcd_snapshot_restore change host",
 		"etcd_snapshot_save change either retry",

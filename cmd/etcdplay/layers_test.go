@@ -42,7 +42,7 @@ var layers = []layer{
 	{path: ages},
 	{path: secrets},
 	{path: commands},
-	{path: machines, ours: []string{"engine"}},
+	{path: machines, ours: []string{"engine", "engine/world"}},
 	{path: reader, ours: []string{"engine/size"}},
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},

@@ -4,22 +4,16 @@ package locality
 
 import (
 	"cmp"
-	"net/netip"
 	"net/url"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // IsOwnName reports whether the host of a URL is any machine's name for itself, or means all its addresses.
-func IsOwnName(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	if err != nil {
-		return strings.EqualFold(host, "localhost")
-	}
-	return ip.IsLoopback() || ip.IsUnspecified()
-}
+func IsOwnName(host string) bool { return world.IsOwnName(host) }
 
 // IsBareName reports whether a name may be known only in a network of containers, as that of a Compose service is.
 func IsBareName(name string) bool { return !strings.ContainsAny(name, ".:") }

@@ -23,6 +23,9 @@ type Addition struct {
 
 // MayAdd is the verdict on adding a member: Q0 to Q4, Q9, Q16 and Q21.
 func (c *Cluster) MayAdd(a Addition) Verdict {
+	if refused := c.checkLoopbackPeers(a); refused != nil {
+		return Verdict{Checks: refused} // before Q0, which would take such a member for one of another cluster
+	}
 	v, final := c.checkPreconditions(nil)
 	if final {
 		return v

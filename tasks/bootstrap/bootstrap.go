@@ -16,7 +16,7 @@ import (
 
 // Types lists the task types of this package.
 func Types() []*engine.Type {
-	return []*engine.Type{discoveryType(), hostType(), peersType(), srvType()}
+	return []*engine.Type{discoveryType(), hostType(), packageType(), peersType(), srvType()}
 }
 
 // connectTimeout is for one attempt to connect, and for one short request.

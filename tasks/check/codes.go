@@ -47,7 +47,7 @@ var codes = []Code{
 	{"disk-not-mounted", "A member serves, but the disk that is configured for its data is not mounted. " +
 		"It may have started without its data, and mounting the disk hides what it has written.", ""},
 	{"disk-full", "The disk with the data of a member is nearly full. etcd stops when it cannot write its WAL.", ""},
-	{"address-changed", "A member's peer URL in the member list differs from the peer URL of its host in the inventory.", ""},
+	{"address-changed", "A member's peer URL in the member list differs from the peer URL of its host in the inventory or in its settings, or other hosts cannot reach it.", ""},
 	{"data-dir-differs", "The settings of a member name a different data directory than the inventory. " +
 		"The member may run on the wrong data, and no playbook replaces or restores it.", ""},
 	{"second-manifest", "kubelet's manifest directory has a second manifest for the pod of etcd or of the API server, such as etcd.yaml.bak. " +

@@ -245,7 +245,11 @@ func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Plann
 const walSpace = 80 << 20
 
 func guardRestore(_ string, a restoreArgs, s restoreState, _ *world.World) (v world.Verdict) {
-	if !s.Target.Looked || s.Done {
+	if s.Done {
+		return v
+	}
+	v.Checks = world.CheckLoopbackPeers(a.InitialCluster)
+	if !s.Target.Looked {
 		return v
 	}
 	v.Checks = append(v.Checks,

@@ -39,6 +39,7 @@ func Save() *engine.Type {
 
 type saveArgs struct {
 	Endpoint *string `play:"endpoint,url,nosecret" doc:"The client URL of the member to save. No other member is used. It also works without a leader, but the snapshot lacks any data that this member lacks." default:"that of a healthy member, which is not the leader if possible. If that member fails, the next one is saved"`
+	Direct   *bool   `play:"direct" doc:"With on and endpoint: the host connects to the endpoint as it is written, so localhost is that host. This is for an etcd that is not a member of the inventory's cluster." default:"false"`
 	Prefer   *string `play:"prefer,nosecret" doc:"Without endpoint: the name of the host whose member to save if it is healthy." default:"none"`
 	Path     string  `play:"path,required,abspath,nosecret" doc:"The file to create. It must not exist, but its directory must."`
 }
@@ -122,7 +123,7 @@ func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, e
 		}
 	}
 	if !s.isSaved(a) {
-		err = s.findMembers(ctx, l, a)
+		err = s.findMembers(ctx, a.chooseWay(l), a)
 		s.notePlanWarning(l)
 		if err == nil && l.Host != nil {
 			_, err = findFilesOnHost(ctx, l)
@@ -186,7 +187,7 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 
 // precheckSave asks for the role root, unless the task names an endpoint, which may be of another cluster.
 func precheckSave(ctx context.Context, l engine.Look, a saveArgs, w *world.World) error {
-	if a.Endpoint != nil && !slices.Contains(l.Cluster.Endpoints, *a.Endpoint) {
+	if a.Endpoint != nil && (ptr.Or(a.Direct, false) || !slices.Contains(l.Cluster.Endpoints, *a.Endpoint)) {
 		return nil
 	}
 	return etcd.RequireRoot(ctx, l, etcd.Reach{}, w.Cluster)
@@ -245,7 +246,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 			return r, definiteIfAnswered(err)
 		}
 	}
-	r, err := saveFirst(ctx, h.Look, a, s, save)
+	r, err := saveFirst(ctx, a.chooseWay(h.Look), a, s, save)
 	if err == nil && r.Size >= memo.Large {
 		noteChecked(h.Look, memo.Stamp(ctx, h.Host, a.Path), r.Contents)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -30,6 +31,15 @@ func (m memberToSave) String() string {
 	return fmt.Sprintf("%s (%s)", m.Name, m.Kind)
 }
 
+// chooseWay returns l. With direct, it leaves out the routes and the connections to the inventory's members.
+func (a saveArgs) chooseWay(l engine.Look) engine.Look {
+	if ptr.Or(a.Direct, false) && l.Host != nil {
+		l.Dial, l.Kept = l.Host.Dial, nil
+		l.Cluster.PeerURLs = nil
+	}
+	return l
+}
+
 // findMembers sets the member that the task names, or all that have complete data, and counts their v2 keys.
 func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) error {
 	if a.Endpoint != nil {
@@ -40,6 +50,10 @@ func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) 
 	c := etcd.Survey(ctx, l, l.Cluster.Endpoints)
 	if !c.Known {
 		return etcd.UnheardError(c)
+	}
+	if c.HasDefaultIdentity() && len(l.Cluster.Members) > 1 {
+		return fmt.Errorf("the inventory has %d members, but %s answers as a cluster of one with etcd's default peer URL, so the other hosts may have other keys. %s shows how to make one cluster of them",
+			len(l.Cluster.Members), c.Members[0].Label(), advice.Inline("check"))
 	}
 	s.Members = healthyMembers(c, ptr.Or(a.Prefer, ""))
 	if len(s.Members) == 0 {

@@ -51,6 +51,7 @@ type serviceResults struct {
 	Listed    bool   `play:"listed" doc:"Whether the member list has the member of this data, or one with the host's peer URLs."`
 	Serves    bool   `play:"serves" doc:"Whether that member serves."`
 	Needed    bool   `play:"needed" doc:"Whether it serves, and the cluster has no quorum without it."`
+	Alone     bool   `play:"alone" doc:"Whether it serves, and is the only member."`
 	Listens   bool   `play:"listens" doc:"Whether it serves, and answers at a peer URL that the inventory has for the host."`
 	Masked    bool   `play:"masked" doc:"Whether the unit is masked."`
 	Disabled  bool   `play:"disabled" doc:"Whether the unit is known not to start at boot. A mask by systemctl hides that."`
@@ -93,6 +94,7 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	m := r.findMember(&c, l.Host.Name(), data)
 	if r.Serves {
 		r.Needed = !m.Learner && c.Budget().Tolerance() == 0
+		r.Alone = len(c.Members) == 1
 		r.ClientURLs = m.ClientURLs
 		r.Listens = slices.ContainsFunc(l.Cluster.PeerURLs[l.Host.Name()], func(u string) bool { return answersAt(ctx, l.Host, u) })
 	} else if a.Wait {

@@ -8,14 +8,16 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // planDataOwner refuses a task that moves data aside which a present member still needs. The member
 // list does not show that if the inventory gives the member's host another address, but the log in the
-// data directory does. Data of a member that serves without it is only a copy.
+// data directory does. Data of a member that serves without it is only a copy, or that of
+// another etcd with the same IDs.
 func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) error {
 	c := &w.world.Cluster
 	movesDataAside := slices.Contains(e.Halfway.Aside, e.Host)
@@ -26,8 +28,8 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 	if w.begun.OnHost(e.Host) != nil {
 		return nil // the member list shows which member is there
 	}
-	if len(c.Members) == 1 && slices.Equal(c.Members[0].PeerURLs, []string{etcdflags.DefaultPeerURL}) {
-		return nil // a package has started it, and no inventory can have its address
+	if c.HasDefaultIdentity() {
+		return nil // every package's data has these IDs, so they do not show whose it is
 	}
 	w.dataRead[e.Host] = true
 	spec, _ := evaluate.HostSpec(w.program, t, e.Host, s) // the task's observation has had the same host
@@ -44,17 +46,45 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 		return nil
 	}
 	m := c.Members[i]
-	if u, err := host.Reader.Unit(ctx, w.program.Cluster.On(e.Host).Unit); err == nil && u.ActiveState != "active" && m.Health == world.Healthy {
+	unit, err := host.Reader.Unit(ctx, w.program.Cluster.On(e.Host).Unit)
+	if err == nil && m.Health == world.Healthy && (unit.ActiveState != "active" || w.runsBeside(ctx, m, unit)) {
 		return nil
-	}
-	remove := []string{"id=" + m.ID}
-	if c.Budget().Voters <= 3 {
-		remove = append(remove, "allow_no_tolerance=true")
 	}
 	return w.refuseChange(t, e, world.Check{
 		ID: "data-of-no-member",
 		Text: fmt.Sprintf("%s on %s has the data of %s (%s), which is still a member, with the peer URL %s",
 			w.program.Cluster.On(e.Host).DataDir, e.Host, m.Label(), m.ID, strings.Join(m.PeerURLs, ", ")),
-		Help: fmt.Sprintf("correct the address of %s in the inventory. To give the member another address, first remove it: %s", e.Host, advice.Run("remove-member", remove...)),
+		Help: fmt.Sprintf("correct the address of %s in the inventory. %s", e.Host, adviseOtherAddress(c, m, e.Host)),
 	})
+}
+
+// runsBeside reports whether the member's own host runs it in another process than this unit has. Two hosts of an
+// inventory may be one machine.
+func (w *planWalk) runsBeside(ctx context.Context, m world.Member, other conn.Unit) bool {
+	spec := lists.Find(w.program.Hosts, func(h engine.HostSpec) bool { return h.Name == m.Host })
+	if spec == nil {
+		return false
+	}
+	host, err := w.host(ctx, *spec)
+	if err != nil {
+		return false
+	}
+	own, err := host.Reader.Unit(ctx, w.program.Cluster.On(m.Host).Unit)
+	if err != nil || own.ActiveState != "active" || own.InvocationID == other.InvocationID {
+		return false
+	}
+	data, err := w.env.Data(ctx, w.env.NewLook(w.program, host.Reader))
+	return err == nil && data.Member == m.ID
+}
+
+func adviseOtherAddress(c *world.Cluster, m world.Member, host string) string {
+	voters := c.Budget().Voters
+	if voters == 1 && !m.Learner {
+		return "To give the member another address: " + advice.Run("change-address", "hosts="+host)
+	}
+	remove := []string{"id=" + m.ID}
+	if voters <= 3 {
+		remove = append(remove, "allow_no_tolerance=true")
+	}
+	return "To give the member another address, first remove it: " + advice.Run("remove-member", remove...)
 }

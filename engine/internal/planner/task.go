@@ -237,6 +237,7 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 		w.survey(ctx)
 		e.Verdict = t.Type.Guard(e.Host, args, state, w.world.WithStopped(w.alongside))
 	}
+	w.adviseOnLoopback(t, e.Verdict)
 	refusal := e.Verdict.Err()
 	if len(e.Verdict.Checks) == 0 && !state.Known() && t.Type.Guarded() {
 		e.Checks = append(e.Checks, safetyLater) // the guard had nothing to judge

@@ -16,6 +16,16 @@ task "assert" "settings_fit" {
 
 task "stat" "old_data" { path = "${cluster.data_dir}/member" }
 
+# A restore, which passes a token, has stopped etcd on all hosts.
+task "etcd_package" "package" {
+  when = var.token == null ? task.old_data.exists : false
+
+  postcondition {
+    condition     = !self.packaged || (var.set_old_data_aside && !self.used)
+    error_message = "The etcd package has started a separate cluster on ${var.new.name}. Clear it first: `etcdplay run clear-package --var hosts=${var.new.name}`."
+  }
+}
+
 task "assert" "no_old_data" {
   condition     = !task.old_data.exists || var.set_old_data_aside
   error_message = "${var.new.name} has etcd data in ${cluster.on[var.new.name].data_dir}. If it belongs to an earlier member, move it aside with --var set_old_data_aside=true."

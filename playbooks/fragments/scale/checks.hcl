@@ -12,6 +12,9 @@ locals {
     for name, s in task.settings : name => etcd::why_not_join(s.version, task.before_health.members[*].version)
   }
 
+  # set_old_data_aside does not give up a package's cluster that was used.
+  packaged = [for name, p in task.package : name if p.packaged == true && (p.used == true || !var.set_old_data_aside)]
+
   # For the messages of the survey.
   not_serving      = [for m in task.before_health.members : m.name == "" ? m.id : m.name if !m.serves]
   learner_commands = etcd::learner_commands(task.before_health.members)
@@ -50,6 +53,14 @@ include "most-members" {}
 
 # This also proves, before the first change, that every new host is reachable.
 task "stat" "old_data" { path = "${cluster.data_dir}/member" }
+
+task "etcd_package" "package" { when = task.old_data[target.name].exists }
+
+task "assert" "no_package_cluster" {
+  when          = length(local.packaged) > 0
+  condition     = length(local.packaged) == 0
+  error_message = "The etcd package has started a separate cluster on ${join(", ", local.packaged)}. Clear it first: `etcdplay run clear-package --var hosts=${join(",", local.packaged)}`."
+}
 
 task "assert" "no_old_data" {
   condition     = var.set_old_data_aside || !anytrue([for name, r in task.old_data : r.exists])

@@ -70,5 +70,8 @@ func addInit(n check.Naming, commands []string) []string {
 	if at < 0 || n.Init == nil {
 		return commands
 	}
+	if at > 0 && strings.HasPrefix(commands[at-1], "#") { // the title of one of several choices
+		at--
+	}
 	return slices.Insert(slices.Clone(commands), at, n.InitCommand())
 }

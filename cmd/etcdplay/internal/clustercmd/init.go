@@ -177,6 +177,8 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 	case c.Refused:
 		return engine.Tag(fmt.Errorf("%s. Pass the credentials with the flags of init, or let init find the certificate on the member's host: %s", c.Why,
 			advice.Inline("init", discovery.Address{User: cmp.Or(d.User, "USER"), Host: members[0].host}.String())), conn.ErrRefused)
+	case c.Split:
+		return draftFromSeparate(ctx, urls, c, d)
 	case !c.Known:
 		return engine.Tag(errors.New(c.Why), conn.ErrUnreachable)
 	}

@@ -59,7 +59,7 @@ func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, 
 	d := &Cluster{Draft: draft, address: at, patience: patience, Pool: s.NewPool(engine.Cluster{}, nil, scrub)}
 	d.Pool.KeysApart = true
 	d.User, d.Port = cmp.Or(at.User, d.User), at.port
-	for _, step := range []func(context.Context) error{d.logIn, d.readFirst, d.findMembers, d.readOthers} {
+	for _, step := range []func(context.Context) error{d.logIn, d.readFirst, d.findMembers, d.addIntended, d.readOthers} {
 		if err := step(ctx); err != nil {
 			d.Pool.Close()
 			if errors.Is(ctx.Err(), context.Canceled) {

@@ -56,6 +56,10 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.ID = j.findClusterID()
 	j.Status = j.findStatus()
 	j.Tolerance = j.tolerance()
+	if j.judgeSeparate() { // all other rules assume that an ID means one member
+		j.Status, j.Level = SeveralAnswer, Critical
+		return &j.Diagnosis
+	}
 	j.members = j.listMembers()
 	j.peerFaults = j.listPeerFaults()
 	j.state = j.classify()

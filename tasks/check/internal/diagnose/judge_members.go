@@ -1,8 +1,12 @@
 package diagnose
 
 import (
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+	"slices"
 )
 
 func (j *judge) judgeMembers() {
@@ -22,6 +26,7 @@ func (j *judge) judgeMembers() {
 			j.judgeLearner(m)
 		default:
 			j.judgeName(m)
+			j.judgePeerURLs(m)
 		}
 		if j.HasInventory() && m.Host == "" {
 			j.add(Note, "not-in-inventory", j.LabelOf(m), MemberWithoutHost{m.PeerURLs})
@@ -73,11 +78,38 @@ func (j *judge) judgeLearner(m world.Member) {
 // judgeName is for a member that is listed under the name of another host, which has run on a copy of its
 // data. A member publishes its name and its client URLs at each start.
 func (j *judge) judgeName(m world.Member) {
+	if j.Cluster.HasDefaultIdentity() {
+		return // the other host has the same IDs without any copy
+	}
 	for _, other := range j.InventoryHosts {
 		isOtherHost := m.Host != "" && other.Name != m.Host
 		if isOtherHost && other.Member.Name == m.Name && sharesURL(other.Member.ClientURLs, m.ClientURLs) {
 			restart := j.newRemedy(RestartsMember, "restart-member", j.withDowntime("member="+m.Host)...)
 			j.add(Warning, "address-changed", m.Host, NameTaken{other.Name}).offer(restart)
 		}
+	}
+}
+
+// judgePeerURLs is for a member whose entry agrees with the inventory; judgeMoved has the others. etcd reads
+// initial-advertise-peer-urls only at its first start.
+func (j *judge) judgePeerURLs(m world.Member) {
+	h := j.Host(m.Host)
+	if !h.IsObserved() || j.hasMoved(m) {
+		return
+	}
+	configured := h.Start.PeerURLs
+	differs := slices.ContainsFunc(configured, facts.IsRemote) && !world.SharesAddress(configured, m.PeerURLs)
+	isLoopback := world.AreDefaultURLs(m.PeerURLs)
+	hasRemotePeers := slices.ContainsFunc(j.InventoryHosts, func(o engine.HostSpec) bool {
+		return slices.ContainsFunc(o.Member.PeerURLs, func(u string) bool { return !locality.IsOwnURL(u) })
+	})
+	change := j.newRemedy(MovesMembers, "change-address", "hosts="+m.Host)
+	switch {
+	case differs && isLoopback:
+		j.addOn(Warning, "address-changed", h, PeerURLsDiffer{m.PeerURLs, configured}).show(change)
+	case differs: // both may lead to the member
+		j.addOn(Note, "address-changed", h, PeerURLsDiffer{m.PeerURLs, configured}).show(change)
+	case isLoopback && hasRemotePeers:
+		j.addOn(Warning, "address-changed", h, PeerURLIsLoopback{m.PeerURLs}).show(change)
 	}
 }

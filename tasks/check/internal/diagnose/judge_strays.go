@@ -29,6 +29,8 @@ func (j *judge) judgeStrays() {
 		switch {
 		case s.ClusterID == "" && !s.UnitRuns: // some other program
 		case j.Cluster.OnHost(s.Host) != nil: // a member
+		case s.Twin != nil:
+			j.judgeTwin(s)
 		case s.ClusterID == j.Cluster.ID && j.Cluster.Member(s.MemberID) != nil: // a member at another address
 		case !j.HasQuorum() && !s.Serves: // it may be a member that those which answer do not know
 		default:

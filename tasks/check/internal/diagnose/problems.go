@@ -37,6 +37,16 @@ type (
 	EvenVoters struct{}
 	// OtherClusters is hosts with the data of other clusters than the inventory means.
 	OtherClusters struct{ HostsByID map[string][]string }
+	// SeparateClusters answer with the same IDs.
+	SeparateClusters struct{ Choices []Choice }
+	// SeparateData is hosts that each have the data of a cluster of one. Not all of them answer.
+	SeparateData struct{ Hosts, Silent []string }
+	// SpareIsCluster has the IDs of a member, and is a cluster by itself.
+	SpareIsCluster struct{ Instance facts.Instance }
+	// PeerURLsDiffer is a member whose settings have other peer URLs than the member list and the inventory.
+	PeerURLsDiffer struct{ Listed, Configured []string }
+	// PeerURLIsLoopback is a member that the other hosts of the inventory cannot reach.
+	PeerURLIsLoopback struct{ Listed []string }
 	// OutdatedID is an inventory with the cluster ID from before a restore.
 	OutdatedID struct{ RunID, NewID string }
 	// UnexplainedID is a cluster with another ID than its backups, although no restore has made it.

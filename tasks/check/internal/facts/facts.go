@@ -28,6 +28,7 @@ type Facts struct {
 	Hosts          []*Host // in the order of InventoryHosts
 	LiveV2Keys     int     // that a member is seen to have, if one serves; see also Host.V2
 	Strays         []Stray
+	Instances      []Instance `json:",omitempty"` // set if the endpoints lead to several clusters with the same IDs
 	Move           Move
 	Backups        []Destination
 	Sources        sources.List `json:",omitzero"` // what the destinations have together, compared with the cluster
@@ -71,8 +72,9 @@ func NewDestination(c backup.Contents) Destination {
 type Stray struct {
 	Host string
 	etcd.Stray
-	UnitRuns bool   // etcd is started by the unit that the inventory names, or is about to be
-	Why      string // why the unit could not be read; "" if it was
+	Twin     *Instance `json:",omitempty"` // set if it has the IDs of a member, and is a cluster by itself
+	UnitRuns bool      // etcd is started by the unit that the inventory names, or is about to be
+	Why      string    // why the unit could not be read; "" if it was
 }
 
 // Move is what is known of a cluster of which no member answers at the inventory's endpoints.

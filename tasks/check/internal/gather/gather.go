@@ -108,6 +108,7 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 			return nil, err
 		}
 	}
+	g.readInstances(ctx, l)
 	if o.Backups != nil {
 		f.Sources = o.Backups.listSources(ctx, l, f)
 	}

@@ -46,7 +46,7 @@ func (w Writer) listCommands(f *diagnose.Finding, ofProblem []string) []string {
 }
 
 func (w Writer) listCureCommands(f *diagnose.Finding) []string {
-	c, h := f.Cure, f.Host
+	c := f.Cure
 	switch c.Kind {
 	case diagnose.FixObstacle:
 		return w.describeObstacle(c.Obstacle).Commands
@@ -63,10 +63,18 @@ func (w Writer) listCureCommands(f *diagnose.Finding) []string {
 			return []string{w.etcdctl("move-leader " + c.Members[0].ID)}
 		}
 	case diagnose.StartManually:
-		if w.isSandbox(h.Name) { // which has no systemctl
-			return []string{w.sandbox("stop", h.Name), w.sandbox("start", h.Name)}
-		}
-		return []string{w.onHost(h.Name, "systemctl", "restart", h.Unit)}
+		return w.startByHand(f.Host.Name)
+	}
+	return nil
+}
+
+// startByHand returns the commands that start etcd without a playbook; nil unless it is a unit.
+func (w Writer) startByHand(host string) []string {
+	switch h := w.Host(host); {
+	case w.isSandbox(host): // which has no systemctl
+		return []string{w.sandbox("stop", host), w.sandbox("start", host)}
+	case h.Supervisor().IsUnit:
+		return []string{w.onHost(host, "systemctl", "restart", h.Unit)}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,8 +145,8 @@ func (a *Cluster) ReadList(ctx context.Context) (Listing, error) {
 // removed, perhaps before it answers. An agreed list is returned at once if most endpoints
 // belong to its cluster. Otherwise it waits for all answers, because another cluster may be
 // the right one.
-func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listing, alive int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
+func (a *Cluster) readListOnce(outer context.Context, wait time.Duration) (l Listing, alive int, err error) {
+	ctx, cancel := context.WithTimeout(outer, wait)
 	defer cancel()
 	var heard listAnswers
 	for s := range a.askForLists(ctx) {
@@ -156,7 +157,8 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 		id := s.response.Header.ClusterId
 		best := heard.findBest(id, a.Leaving)
 		isAuthoritative := best != nil && best.linear && best.memberID() != a.Leaving
-		if isAuthoritative && a.isMajority(len(heard.groupEndpoints()[id])) && len(findApart(heard.lists)) == 0 {
+		isOneCluster := len(findApart(heard.lists)) == 0 && !mayBeSeparate(heard.lists)
+		if isAuthoritative && a.isMajority(len(heard.groupEndpoints()[id])) && isOneCluster {
 			return listingFrom(*best), 0, nil
 		}
 	}
@@ -165,7 +167,7 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 	if len(endpoints) > 1 && why != "" {
 		return Listing{}, 0, errors.New(why)
 	}
-	if split := heard.describeSplit(id); split != "" {
+	if split := cmp.Or(a.describeSeparate(outer, heard.ofCluster(id)), heard.describeSplit(id)); split != "" {
 		return Listing{}, 0, errors.New(split)
 	}
 	best := heard.findBest(id, a.Leaving)

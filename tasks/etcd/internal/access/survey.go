@@ -196,6 +196,10 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		c.Known = false
 		return surveyed{cluster: c}
 	}
+	if separate := a.describeSeparate(outer, heard.ofCluster(id)); separate != "" {
+		c.Known, c.Split, c.Why = false, true, separate
+		return surveyed{cluster: c}
+	}
 	split := heard.describeSplit(id)
 	if split != "" && !a.AcceptsSplit {
 		c.Known, c.Split, c.Why = false, true, split

@@ -1,0 +1,41 @@
+package gather
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
+)
+
+// readInstances asks the processes wherever equal IDs may stand for several clusters.
+func (g *Reading) readInstances(ctx context.Context, l engine.Look) {
+	f := &g.Facts
+	if f.Cluster.Split {
+		f.Instances = listInstances(ctx, l, f.Endpoints, g.options.Hosts)
+		return
+	}
+	for i, s := range f.Strays {
+		m := f.Cluster.Member(s.MemberID)
+		if m == nil || m.Endpoint == "" || s.ClusterID != f.Cluster.ID {
+			continue
+		}
+		spare := lists.Filter(g.options.SpareHosts, func(h engine.HostSpec) bool { return h.Name == s.Host })
+		both := listInstances(ctx, l, []string{m.Endpoint, spare[0].Member.ClientURLs[0]}, spare)
+		if len(both) == 2 && len(both[1].Members) == 1 {
+			f.Strays[i].Twin = &both[1]
+		}
+	}
+}
+
+func listInstances(ctx context.Context, l engine.Look, endpoints []string, hosts []engine.HostSpec) []facts.Instance {
+	return lists.MapParallel(etcd.ListInstances(ctx, l, endpoints), func(found etcd.Instance) facts.Instance {
+		own := facts.SpecNames(lists.Filter(hosts, func(h engine.HostSpec) bool { return facts.IsAnyOn(h, found.Endpoints) }))
+		asked := world.Member{Health: world.Healthy, Endpoint: found.Endpoints[0], Host: cmp.Or(own...)}
+		return facts.Instance{Instance: found, Hosts: own, V2Keys: v2data.CountLive(ctx, l, world.Cluster{Members: []world.Member{asked}})}
+	})
+}
