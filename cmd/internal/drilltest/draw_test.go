@@ -2,6 +2,7 @@ package drilltest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -35,7 +36,15 @@ func (k kind) fitsRelease(release string) bool {
 	return minor >= k.MinRelease && minor <= cmp.Or(k.MaxRelease, minor)
 }
 
+// editsPeerURLs reports whether the fault changes settings that a member with etcd's defaults does not have.
+func (k kind) editsPeerURLs() bool {
+	return slices.Contains([]string{"address-changed", "all-addresses-changed", "peer-port-changed", "peer-url-wrong"}, k.Kind)
+}
+
 func (k kind) fits(d draw) bool {
+	if d.defaults && k.editsPeerURLs() {
+		return false
+	}
 	return k.fitsRelease(d.release) && d.members >= k.MinMembers && (d.tls || !k.TLS) && (!d.tls || !k.Plain)
 }
 
@@ -47,6 +56,7 @@ type draw struct {
 	debian, tls, auth bool
 	id                bool // the inventory has the cluster's ID
 	cut               bool // the power is cut after the faults
+	defaults          bool // a single member without a name, peer URLs or a token in its settings; see useDefaults
 	promoted          int  // the host whose member was added as a learner and promoted; 0 for none
 	faults            []hit
 }
@@ -71,8 +81,12 @@ func newDraw(seed uint64, n int) draw {
 	if chance := r.IntN(4); d.members > 1 && (chance == 0 || d.release == forgetful && chance < 3) {
 		d.promoted = 1 + r.IntN(d.members)
 	}
+	d.defaults = r.IntN(3) > 0 && d.mayUseDefaults() // drawn last, so that it changes nothing else of a seed
 	return d
 }
+
+// mayUseDefaults reports whether the cluster can be what a package leaves.
+func (d draw) mayUseDefaults() bool { return d.members == 1 && !d.tls && !d.auth }
 
 // candidates returns what to try for the i-th fault, in order, until one applies. Kinds are sorted
 // by a hash, so a new kind in the catalogue changes few draws.
@@ -119,7 +133,7 @@ func (d draw) candidates(i int, catalogue []kind) []hit {
 
 // switches returns the parts of the draw that are true or false, in the order in which they are written.
 func (d *draw) switches() ([]string, []*bool) {
-	return []string{"debian", "tls", "auth", "id", "cut"}, []*bool{&d.debian, &d.tls, &d.auth, &d.id, &d.cut}
+	return []string{"debian", "tls", "auth", "id", "cut", "defaults"}, []*bool{&d.debian, &d.tls, &d.auth, &d.id, &d.cut, &d.defaults}
 }
 
 // String returns the draw as parseDraw reads it.
@@ -127,7 +141,9 @@ func (d draw) String() string {
 	text := fmt.Sprintf("seed=%d members=%d release=%s promoted=%d", d.seed, d.members, d.release, d.promoted)
 	names, values := d.switches()
 	for i, name := range names {
-		text += fmt.Sprintf(" %s=%t", name, *values[i])
+		if name != "defaults" || d.defaults { // recorded drills are named by this text
+			text += fmt.Sprintf(" %s=%t", name, *values[i])
+		}
 	}
 	var faults []string
 	for _, h := range d.faults {
@@ -141,7 +157,7 @@ func (d draw) String() string {
 }
 
 // parseDraw reads words such as "seed=7 release=3.5 cut=true faults=log-missing@1,2+frozen". What
-// is left out is drawn from the seed, as for a pair, but for promoted.
+// is left out is drawn from the seed, as for a pair, but for promoted and defaults.
 func parseDraw(text string) (d draw, err error) {
 	given := map[string]string{}
 	for word := range strings.FieldsSeq(text) {
@@ -153,7 +169,7 @@ func parseDraw(text string) (d draw, err error) {
 		return d, fmt.Errorf("seed: %w", err)
 	}
 	d = newDraw(seed, 2)
-	d.promoted = 0
+	d.promoted, d.defaults = 0, false
 	names, switches := d.switches()
 	for name, value := range given {
 		switch i := slices.Index(names, name); {
@@ -173,6 +189,9 @@ func parseDraw(text string) (d draw, err error) {
 		if err != nil {
 			return d, fmt.Errorf("%s: %w", name, err)
 		}
+	}
+	if d.defaults && !d.mayUseDefaults() {
+		return d, errors.New("defaults needs members=1 tls=false auth=false")
 	}
 	return d, nil
 }

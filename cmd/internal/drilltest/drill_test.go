@@ -28,6 +28,9 @@ var interrupted context.Context
 func TestMain(m *testing.M) {
 	var stop func()
 	interrupted, stop = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	if request := os.Getenv(isolatedVariable); request != "" {
+		os.Exit(serveIsolated(request))
+	}
 	code := programtest.Run(m)
 	stop()
 	os.Exit(code)
@@ -80,6 +83,10 @@ var fixed = []string{
 	"seed=530790080 members=3 release=3.6 promoted=0 debian=false tls=false auth=true id=true cut=false faults=address-changed@1,2,3+log-missing@1,2,3",
 	"seed=530790081 members=3 release=3.7 promoted=0 debian=true tls=false auth=false id=false cut=true faults=address-changed@1,2,3+log-missing@1,2,3",
 	"seed=940425139 members=3 release=3.4 promoted=0 debian=false tls=true auth=false id=false cut=false faults=server-certificate-expired@1+data-old@2,3",
+	"seed=2380 members=1 release=3.5 debian=true tls=false auth=false id=true cut=true defaults=true faults=log-garbage@1",
+	"seed=2381 members=1 release=3.4 debian=true tls=false auth=false id=true cut=false defaults=true faults=data-missing@1",
+	"seed=2382 members=1 release=3.6 debian=false tls=false auth=false id=true cut=false defaults=true faults=database-full@1+stopped@1",
+	"seed=2383 members=1 release=3.7 debian=true tls=false auth=false id=true cut=false defaults=true faults=host-lost@1",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.
@@ -123,6 +130,7 @@ func TestSingleFaults(t *testing.T) {
 					if d.members < k.MinMembers {
 						d.members = k.MinMembers | 1
 					}
+					d.defaults = d.defaults && d.mayUseDefaults() && !k.editsPeerURLs()
 					if o = b.run(d, catalogue, 0); !errors.Is(o.err, errUnfit) {
 						break
 					}

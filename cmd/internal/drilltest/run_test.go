@@ -116,7 +116,14 @@ type outcome struct {
 }
 
 // run carries out one drill. kills is drill.Drill.Kills.
-func (b bench) run(d draw, catalogue []kind, kills int) (o outcome) {
+func (b bench) run(d draw, catalogue []kind, kills int) outcome {
+	if d.defaults {
+		return b.runIsolated(d, catalogue, kills)
+	}
+	return b.runHere(d, catalogue, kills)
+}
+
+func (b bench) runHere(d draw, catalogue []kind, kills int) (o outcome) {
 	ctx, cancel := context.WithTimeoutCause(interrupted, rig.Scale(deadline), fmt.Errorf("the drill has not ended after %v", rig.Scale(deadline)))
 	defer cancel()
 	began := time.Now()
@@ -193,6 +200,9 @@ func (o outcome) report() string {
 // record prints one line about a drill.
 func (o outcome) record(t *testing.T) {
 	endIfNotSetUp(t, o.err)
+	if errors.Is(o.err, errNotIsolated) {
+		conntest.Skip(t, o.err.Error())
+	}
 	if o.Starved {
 		rig.Miss(t, o.problems())
 	}

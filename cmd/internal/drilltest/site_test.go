@@ -85,6 +85,9 @@ func (s *site) up(ctx context.Context, d draw, etcd string) error {
 	}
 	err := s.sandbox(ctx, "up", "--etcd", etcd, fmt.Sprint("--members=", d.members), "--spares=1",
 		fmt.Sprint("--debian=", d.debian), fmt.Sprint("--tls=", d.tls), fmt.Sprint("--auth=", d.auth))
+	if err == nil && d.defaults {
+		err = s.useDefaults(ctx, d)
+	}
 	if err != nil {
 		return err
 	}
