@@ -123,8 +123,11 @@ func (s observation) quorumState() world.QuorumState {
 
 // packageError returns an error if etcd runs on a host as a package starts it when it is installed.
 // Such an etcd is no member of the cluster, but it may answer at a member's address. A cluster of one
-// may be in use like that.
+// may be in use like that, and is meant to be if the inventory has its default peer URL.
 func (s observation) packageError() error {
+	if len(s.Hosts) == 1 && world.AreDefaultURLs(s.Cluster.Inventory[s.Hosts[0].Host]) {
+		return nil
+	}
 	var names []string
 	for i, u := range s.Units {
 		if u.Unconfigured && (len(s.Hosts) > 1 || s.revision() <= 1) {
