@@ -6,87 +6,8 @@ playbook "bootstrap" {
 
 headline { text = "create a new, empty cluster on ${join(", ", local.names)}" }
 
-variable "method" {
-  default     = "static"
-  description = "How the members find each other at their first start: \"static\" (addresses from the inventory), \"srv\" (DNS records) or \"discovery\" (a registry kept by another etcd). Later starts do not need it."
-
-  validation {
-    condition     = contains(["static", "srv", "discovery"], var.method)
-    error_message = "Unknown method ${var.method}. Use static, srv or discovery."
-  }
-
-  validation {
-    condition = (var.method == "discovery") == (length([
-      for given in [var.discovery_endpoints != null, var.discovery_service != null, var.discovery_url != null] :
-      given if given
-    ]) == 1)
-    error_message = "The method discovery requires exactly one of discovery_endpoints, discovery_service and discovery_url. The other methods accept none of them."
-  }
-}
-
-variable "srv_domain" {
-  type        = string
-  default     = null
-  description = "The domain of the records _etcd-server._tcp (with TLS: _etcd-server-ssl._tcp) that name the members' peer URLs."
-
-  validation {
-    condition     = (var.method == "srv") == (var.srv_domain != null)
-    error_message = "The method srv requires srv_domain. The other methods do not accept it."
-  }
-}
-
-variable "srv_name" {
-  type        = string
-  default     = null
-  description = "The suffix of the service name in the records, if one domain has several clusters."
-}
-
-variable "discovery_endpoints" {
-  type        = list(string)
-  default     = null
-  description = "Client URLs of the etcd that keeps the registry. It must serve the v3 API for members with etcd 3.6 or later, and run with --enable-v2 for older members."
-}
-
-variable "discovery_token" {
-  type        = string
-  default     = null
-  description = "The token to register under at discovery_endpoints. Default: a new one."
-}
-
-variable "discovery_service" {
-  type        = string
-  default     = null
-  description = "The URL of a discovery service for etcd up to 3.6, which returns a new token at /new."
-}
-
-variable "discovery_url" {
-  type        = string
-  default     = null
-  description = "The URL of a token that a discovery service returned earlier."
-}
-
-variable "discovery_ca_file" {
-  type        = string
-  default     = null
-  description = "The CA file that verifies the registry's certificate, for https in discovery_endpoints with the v3 API. A path on every host, as etcd sees it. Default: the CAs that the host trusts, which the v2 API always uses."
-}
-
-variable "discovery_cert_file" {
-  type        = string
-  default     = null
-  description = "The client certificate that the members present to the registry, a file on every host. etcdplay itself presents the operator's certificate from the inventory."
-}
-
-variable "discovery_key_file" {
-  type        = string
-  default     = null
-  description = "The key of discovery_cert_file, a file on every host. etcdplay does not read it."
-
-  validation {
-    condition     = (var.discovery_key_file == null) == (var.discovery_cert_file == null)
-    error_message = "discovery_cert_file and discovery_key_file belong together: set both or neither."
-  }
-}
+# The variable method, and those of the methods srv and discovery.
+include "bootstrap/methods" {}
 
 variable "token" {
   type        = string
@@ -122,22 +43,9 @@ locals {
   names           = cluster.members[*].name
   initial_cluster = etcd::initial_cluster(cluster.members)
   token           = coalesce(var.token, etcd::new_token(cluster.token, run.id))
-  above           = dirname(cluster.data_dir)
   others          = [for h in values(host) : h if !contains(concat(local.names, ["localhost"]), h.name)]
 
   version = distinct([for name, r in task.hosts : r.version])[0]
-
-  discovery_files = compact([var.discovery_ca_file, var.discovery_cert_file, var.discovery_key_file])
-  reaches         = compact(concat(coalesce(var.discovery_endpoints, []), [var.discovery_service, var.discovery_url]))
-
-  # etcd 3.6 supports both the v2 API and the v3 API for discovery, 3.7 only the v3 API.
-  discovery_api = var.discovery_endpoints != null && version_matches(local.version, ">= 3.6.0") ? 3 : 2
-  found_by      = var.method == "discovery" ? task.registry.flags : local.named
-  named = { for flag, value in {
-    initial-cluster    = var.method == "static" ? local.initial_cluster : null
-    discovery-srv      = var.srv_domain
-    discovery-srv-name = var.srv_name
-  } : flag => value if value != null }
 
   # If a launch is refused because something else changed the host first, rescue leaves everything as it is.
   left_alone = "Left alone: "
@@ -149,9 +57,6 @@ locals {
     for name, r in task.hosts :
     "${name}: ${join("; ", r.why)}.${r.untouched ? " ${local.clear_package} `etcdplay run clear-package --var hosts=${name}`" : ""}" if !r.ready
   ]
-
-  # What follows a discovery that failed.
-  next_token = var.discovery_token == null && var.discovery_url == null ? "The next attempt creates a new one." : "Start a new run with a new token."
 }
 
 phase "survey" {
@@ -200,72 +105,21 @@ phase "survey" {
     error_message = "The hosts have different versions of etcd: ${join(", ", [for name, r in task.hosts : "${name} ${r.version}"])}. Install the same version on all of them."
   }
 
-  # If the user etcd owns a directory, it could swap entries while root creates or moves them. Debian's package
-  # installs it that way.
   task "stat" "above_data" {
-    when   = cluster.layout == "debian"
-    path   = local.above
+    path   = dirname(cluster.data_dir)
     follow = true
-
-    postcondition {
-      condition     = self.owner != "etcd"
-      error_message = "The parent directory of ${cluster.data_dir} belongs to the user etcd, so root cannot safely create anything in it. Run this once on ${target.name}: chown root: ${local.above} && chmod 0755 ${local.above}."
-    }
   }
 
-  task "assert" "wants_tls" {
-    condition     = local.installs ? cluster.scheme == "https" : !var.client_cert_auth && var.ca_file == null
-    error_message = "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states, and one of ca_key_file, sign_command and certificates."
-  }
+  # The scheme, the URLs and the certificates must fit each other.
+  include "bootstrap/tls-checks" {}
 
-  task "assert" "urls_have_tls" {
-    condition = length(local.missing.advice) == 0
-    error_message = join(" ", concat(
-      ["The cluster should use TLS, but members would have http URLs."], local.missing.advice,
-      local.installs ? [] : ["For a cluster without TLS, write scheme = \"http\" into the cluster block."],
-    ))
-  }
+  # The DNS records and the etcd version must fit the method.
+  include "bootstrap/method-checks" {}
 
-  task "assert" "clients_need_certificates" {
-    condition     = !var.client_cert_auth || length(local.open_to_all) == 0
-    error_message = "client_cert_auth would have no effect on ${join(", ", local.open_to_all)}, because server_tls takes precedence. Write ca_file and client_cert_auth = true into that block of the inventory."
-  }
-
-  # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
-  task "etcd_certificates" "certificates" {
-    when   = !local.installs
-    member = target.member
-    peers  = flatten(cluster.members[*].member.peer_urls)
-    domain = var.srv_domain
-
-    postcondition {
-      condition     = self.ok
-      error_message = "The certificates of ${target.name} do not allow it to be a member: ${join("; ", self.problems)}."
-    }
-  }
-
-  task "etcd_srv" "records" {
-    when      = var.method == "srv"
-    domain    = var.srv_domain
-    service   = var.srv_name
-    peer_urls = flatten(cluster.members[*].member.peer_urls)
-  }
-
-  task "assert" "records_fit" {
-    when          = var.method == "srv"
-    condition     = alltrue([for name, r in task.records : r.fit])
-    error_message = "The DNS records do not match the inventory. ${join(" ", [for name, r in task.records : "${name}: ${join("; ", r.why)}." if !r.fit])} etcd uses the peer URLs from the records: use the same names in peer_urls of the inventory, or correct the records."
-  }
-
-  task "assert" "discovery_fits" {
-    when          = var.method == "discovery"
-    condition     = local.discovery_api == 3 || version_matches(local.version, "< 3.7.0")
-    error_message = "etcd ${local.version} no longer supports discovery by URL. Instead of ${var.discovery_url != null ? "discovery_url" : "discovery_service"}, set discovery_endpoints to the client URLs of an etcd that keeps the registry."
-  }
-
-  task "assert" "discovery_certificates_fit" {
-    condition     = local.discovery_api == 3 || length(local.discovery_files) == 0
-    error_message = "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints and etcd 3.6 or later. Older versions use only the CAs that their host trusts: add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file."
+  # The plan warns if the cluster would lack credentials, compaction or backups.
+  task "etcd_review" "planned_review" {
+    member   = local.members[target.name]
+    settings = cluster.settings[target.name]
   }
 }
 
@@ -334,13 +188,21 @@ phase "form" {
     key_file  = var.discovery_key_file
   }
 
-  include "join/data-dir" {}
+  # Creates the data directory, and gives its parent to root.
+  include "bootstrap/directories" {}
 
-  # Flags in a drop-in, or in Debian's layout variables in a file; never both.
-  task "systemd_dropin" "begin_new" {
-    when = cluster.layout != "debian"
-    name = cluster.dropin
-    content = templatefile("templates/etcd-member-new.conf.tmpl", {
+  # Writes the site's own drop-in or environment file, if it has one.
+  include "bootstrap/own-new-file" {}
+
+  # The settings go where the unit reads them. Only Container Linux gets the drop-in from the template.
+  task "etcd_configure" "configure" {
+    when                  = !local.has_own_new_file[target.name]
+    bootstraps            = true
+    member                = local.members[target.name]
+    initial_cluster_state = "new"
+    token                 = local.token
+    settings              = merge(cluster.settings[target.name], local.found_by)
+    dropin = templatefile("templates/etcd-member-new.conf.tmpl", {
       name     = target.member.name
       member   = local.members[target.name]
       found_by = local.found_by
@@ -348,17 +210,7 @@ phase "form" {
     })
   }
 
-  task "file" "begin_new_variables" {
-    when = cluster.layout == "debian"
-    path = cluster.env_file
-    content = templatefile("templates/etcd-new.default.tmpl", {
-      name     = target.member.name
-      member   = local.members[target.name]
-      data_dir = cluster.data_dir
-      found_by = local.found_by
-      token    = local.token
-    })
-  }
+  task "systemd_unit" "unmask" { state = "unmasked" }
 
   # Otherwise a flag that this version of etcd does not support would show up only as a failed start.
   task "etcd_flags" "flags" {}
@@ -392,74 +244,23 @@ phase "form" {
     }
   }
 
-  rescue {
-    task "systemd_journal" "why" {
-      when  = contains(keys(task.launch), target.name)
-      lines = 50
-    }
-
-    task "assert" "token_is_spent" {
-      when          = var.method == "discovery" && task.registry.token != null && length(task.launch) > 0
-      condition     = task.registry.token == null
-      error_message = "Members may have registered under the token ${task.registry.token}, so it cannot be used again. ${local.next_token}"
-    }
-
-    # A cluster that has a quorum and was written to is in use, and is not stopped.
-    task "etcd_health" "in_use" { when = length(task.launch) > 0 }
-
-    task "systemd_unit" "in_use_at_boot" {
-      when  = coalesce(task.in_use.revision, 0) > 1
-      state = "enabled"
-    }
-
-    task "systemd_unit" "stop_all" {
-      when = (
-        contains(keys(task.launch), target.name)
-        && task.launch[target.name].status != "skipped"
-        && !startswith(error.message, local.left_alone)
-        && coalesce(task.in_use.revision, 0) <= 1
-      )
-      state          = "stopped"
-      allow_downtime = true
-    }
-
-    # Data of a failed attempt would make the next one refuse to start. Each start has its own ID.
-    task "move" "half_made" {
-      when       = task.stop_all[target.name].status == "ok" && task.stop_all[target.name].invocation_id != ""
-      from       = cluster.data_dir
-      to         = "${cluster.data_dir}.half-made-${run.id}-${substr(task.stop_all[target.name].invocation_id, 0, 8)}"
-      missing_ok = true
-    }
-  }
+  # If this phase fails: stops the members and moves their data aside, unless the cluster is already in use.
+  include "bootstrap/rescue" {}
 }
 
 phase "settle" {
   description = "Set every configuration to \"existing\", so that a member that loses its data cannot start a second cluster."
   on_all      = cluster.members
 
-  task "systemd_dropin" "existing" {
-    when = cluster.layout != "debian"
-    name = cluster.dropin
-    content = templatefile("templates/etcd-member.conf.tmpl", {
-      name                  = target.member.name
-      member                = local.members[target.name]
-      initial_cluster       = local.initial_cluster
-      initial_cluster_state = "existing"
-      token                 = local.token
-    })
-  }
+  # Writes the site's own drop-in or environment file, if it has one.
+  include "bootstrap/own-existing-file" {}
 
-  task "file" "existing_variables" {
-    when = cluster.layout == "debian"
-    path = cluster.env_file
-    content = templatefile("templates/etcd.default.tmpl", {
-      name                  = target.member.name
-      member                = local.members[target.name]
-      data_dir              = cluster.data_dir
-      initial_cluster       = local.initial_cluster
-      initial_cluster_state = "existing"
-      token                 = local.token
-    })
+  task "etcd_configure" "configure_existing" {
+    when                  = !local.has_own_existing_file[target.name]
+    member                = local.members[target.name]
+    initial_cluster       = local.initial_cluster
+    initial_cluster_state = "existing"
+    token                 = local.token
   }
 
   # Otherwise the cluster would stay down after a loss of power.
@@ -485,46 +286,9 @@ phase "prove" {
       error_message = "The members run different versions: ${join(", ", self.versions)}."
     }
   }
+
+  task "etcd_review" "review" { on_all = cluster.members }
 }
 
-output "token" {
-  value       = local.token
-  description = "The initial cluster token that the members use."
-}
-
-include "size" {}
-
-output "endpoints" {
-  value       = cluster.endpoints
-  description = "The client URLs of the members."
-}
-
-output "cluster_id" {
-  value       = task.proof.cluster_id
-  description = "The ID of the new cluster, hex."
-}
-
-output "inventory_members" { value = cluster.members[*].name }
-
-# This output depends on no task, so the run itself can use it to connect to the members.
-output "inventory_tls" {
-  value = !local.installs ? null : {
-    on_hosts  = local.first_files.ca_file != null
-    ca_file   = coalesce(local.first_files.ca_file, var.ca_file)
-    cert_file = local.first_files.ca_file == null ? null : local.first_files.cert_file
-    key_file  = local.first_files.ca_file == null ? null : local.first_files.key_file
-  }
-  description = "The tls block that the inventory needs, if it has none."
-}
-
-# For extensions.
-locals {
-  needs_https  = local.missing.advice
-  secure_lines = local.missing.lines
-  plain_urls   = local.missing.plain
-  all_plain    = local.missing.all_plain
-  secured      = { for name, urls in local.missing.plain : name => keys(urls) }
-  url_names    = { cert_file = "client_urls", peer_cert_file = "peer_urls" }
-  no_files     = { cert_file = null, peer_cert_file = null, client_cert_auth = false }
-  stays_plain  = [for h in ["127.0.0.1", "localhost", "[::1]"] : "http://${h}:" if !var.client_cert_auth]
-}
+include "bootstrap/outputs" {}
+include "bootstrap/aliases" {}

@@ -50,6 +50,9 @@ func (e *editor) find(c Correction) hclsyntax.Expression {
 
 // correct changes one argument; a list one element at a time.
 func (e *editor) correct(c Correction) error {
+	if c.isMissing {
+		return e.addMissing(c)
+	}
 	if c.Block != "" {
 		return e.setInBlock(c)
 	}

@@ -1,9 +1,9 @@
 package inventory
 
 import (
-	"maps"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 

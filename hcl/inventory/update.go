@@ -25,6 +25,10 @@ type Facts struct {
 	TLS   *engine.TLS // the paths of this machine are absolute
 	Auth  *engine.Auth
 	Hosts map[string]engine.MemberSpec // URLs and certificate files, by the name of the host
+
+	// Created is the cluster as the run has created it; nil if it existed before. The inventory then also gets
+	// the values that it has left to the hosts.
+	Created *engine.Cluster
 }
 
 // Correction is an argument of the inventory that contradicts the facts.
@@ -41,8 +45,9 @@ type Correction struct {
 	IsComputed bool
 	OtherFile  string // than that of the cluster
 
-	old    []string
-	isBool bool
+	old       []string
+	isBool    bool
+	isMissing bool // the argument has to be added
 }
 
 // String returns the argument as it has to be written.
@@ -74,7 +79,7 @@ func (c Correction) Path() string {
 
 // Corrections returns the file that has the block of the cluster, and the arguments there that
 // contradict the facts, in the order of the file. An argument that is left out needs no correction, except in
-// the blocks tls, auth and server_tls.
+// the blocks tls, auth and server_tls, or if the run has created the cluster.
 func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found []Correction) {
 	c := inv.clusters[cluster]
 	for _, a := range sortedAttributes(c.block.Body) {
@@ -99,7 +104,7 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			found = append(found, fix)
 		}
 	}
-	return c.block.TypeRange.Filename, slices.Concat(found, c.correctAccess(f), inv.correctHosts(c, f))
+	return c.block.TypeRange.Filename, slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), inv.correctHosts(c, f), inv.addToMembers(c, f))
 }
 
 // inOrderOf returns the values of now in the places that they have in old. New ones take the places

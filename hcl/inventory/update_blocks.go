@@ -112,7 +112,7 @@ func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 			}
 		}
 	}
-	if c.serverTLS != nil && len(shared) == 1 {
+	if c.serverTLS != nil && f.Created == nil && len(shared) == 1 {
 		found = append(correctServerTLS("", c.block, *c.serverTLS, shared[0]), found...)
 	}
 	return found
@@ -133,7 +133,7 @@ func (inv *Inventory) follows(h *host, c *cluster, now engine.MemberSpec) bool {
 func correctServerTLS(host string, parent *block, old, now engine.ServerTLS) []Correction {
 	// Without the argument, certificates are required if there is an authority.
 	required := func(name string, was, is bool, ca string) argument {
-		if b := findBlock(parent.Body, "server_tls"); b.Body.Attributes[name] == nil {
+		if b := findBlock(parent.Body, "server_tls"); b == nil || b.Body.Attributes[name] == nil {
 			was = ca != ""
 		}
 		return argument{name, strconv.FormatBool(was), strconv.FormatBool(is)}

@@ -20,7 +20,7 @@ import (
 )
 
 // Types lists the task types of this package.
-func Types() []*engine.Type { return []*engine.Type{Configure(), Undo(), Done()} }
+func Types() []*engine.Type { return []*engine.Type{Configure(), Undo(), Done(), reviewType()} }
 
 // Configure changes the settings of a member.
 func Configure() *engine.Type {
@@ -49,6 +49,7 @@ type args struct {
 	Keep           bool              `play:"keep" doc:"Keep copies of the old files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
 	OnlyToMend     bool              `play:"only_to_mend" doc:"Without a member: do nothing unless etcd keeps failing because of the given settings, or of their files. restart then says that it can be started." default:"false"`
 	Moves          bool              `play:"moves" doc:"The member keeps its data and only gets other URLs. etcd then ignores the initial cluster, so that is not compared with the member list, and the token is not touched." default:"false"`
+	Bootstraps     bool              `play:"bootstraps" doc:"The member is one of the first of a new cluster, so there is no host to copy from. A missing environment or configuration file is created, and data-dir is set if it is not that of the inventory. settings are validated, and their initial-cluster or discovery flags replace those of the host. dropin is used only if the unit starts the same binary." default:"false"`
 	ClientScheme   *string           `play:"client_scheme" enum:"both https" doc:"Without a member: both lets etcd also listen with https wherever it listens for clients with http. https replaces http there, and in the client URLs that it advertises." default:"unchanged"`
 	PeerScheme     *string           `play:"peer_scheme" enum:"https" doc:"Without a member: https replaces http in the peer URLs. The member list must have the new ones already." default:"unchanged"`
 	DataDir        *string           `play:"data_dir,abspath,nosecret" doc:"Without a member: the directory to which etcd_data_move has moved the member's data. A directory without data is refused." default:"unchanged"`
@@ -77,6 +78,9 @@ func (s state) results() results {
 func check(a args) error {
 	if a.Member != nil && (a.ClientScheme != nil || a.PeerScheme != nil) {
 		return &engine.ArgError{Arg: "member", Text: "member already has the URLs with their schemes. Remove member, or remove client_scheme and peer_scheme."}
+	}
+	if err := a.checkBootstrap(); err != nil {
+		return err
 	}
 	if err := a.checkDataDir(); err != nil {
 		return err
@@ -206,6 +210,9 @@ func guard(host string, a args, s state, w *world.World) (v world.Verdict) {
 		return v
 	}
 	v.Checks = checkQuota(host, s.Quota, &w.Cluster)
+	if a.Bootstraps && s.InitialCluster == "" { // the members use discovery
+		v.Checks = append(v.Checks, w.Cluster.MayConfigure(s.State).Checks...)
+	}
 	if s.InitialCluster == "" || a.Member == nil || a.Moves {
 		return v
 	}

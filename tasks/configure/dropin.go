@@ -72,6 +72,10 @@ func explainUnusedDropin(p engine.Planning, a args, s state) map[string]string {
 	switch {
 	case a.Dropin == nil && !p.Unknown["dropin"], s.Problem != "", s.Like != "" && s.unlikeDropin == "":
 		return nil
+	case a.Bootstraps && s.unlikeDropin == "":
+		return nil
+	case a.Bootstraps:
+		why = "The host " + s.unlikeDropin + "."
 	case !p.Observed:
 		why = "The exception is a host without etcd settings of its own, which is known only during the run."
 	case s.Like != "":

@@ -44,7 +44,7 @@ type state struct {
 	steps  []string // what changes, in words
 	staged bool     // an edit is that of a manifest
 
-	unlikeDropin string // in what the host of Like differs from the given drop-in, so that this is not used
+	unlikeDropin string // in what the host, or that of Like, differs from the given drop-in, so that this is not used
 }
 
 // edit is a file that is changed. Its text may have secrets, so only hashes are recorded.
@@ -80,6 +80,9 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 	}
 	if hidden, err := a.refuseHidden(ctx, l, c); hidden.Problem != "" || err != nil {
 		return hidden, err
+	}
+	if a.Bootstraps {
+		return a.observeBootstrap(ctx, l, c)
 	}
 	attrs := map[string]conn.Attr{}
 	joins := len(a.Like) > 0 && !slices.Contains(l.Cluster.Members, l.Host.Name())

@@ -353,17 +353,18 @@ func splitURLs(list string) []string {
 }
 
 // layout returns where the settings of the member are, or where a playbook can write them if
-// there are none yet; "" if the unit does not show that.
+// there are none yet.
 func (s Start) layout(u conn.Unit, configured bool) (layout, dropin, envFile string) {
 	variables := lists.Map(u.EnvironmentFiles, func(f string) string { return path.Clean(strings.TrimPrefix(f, "-")) })
 	if !configured {
 		switch n := len(variables); {
 		case path.Base(s.Argv[0]) == "etcd-wrapper":
 			return "etcd-member", "", ""
+		case s.Value("config-file") != "": // etcd then ignores the environment file
 		case n > 0 && !strings.ContainsAny(variables[n-1], "*?["):
 			return "debian", "", variables[n-1]
 		}
-		return "", "", ""
+		return "other", "", ""
 	}
 	file := s.memberFile()
 	switch {

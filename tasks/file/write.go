@@ -47,6 +47,7 @@ type writeResults struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
 	Path    string `play:"path" doc:"The file."`
 	SHA256  string `play:"sha256" doc:"The SHA-256 of its content."`
+	Kept    bool   `play:"kept" doc:"Whether the file was left as it is because content is null."`
 }
 
 func (a writeArgs) results(changed bool) writeResults {
@@ -118,7 +119,7 @@ func (st writeState) matches(a writeArgs) bool {
 
 // unchanged is the results where the content is null.
 func (a writeArgs) unchanged(st writeState) writeResults {
-	return writeResults{Path: a.Path, SHA256: string(st.SHA256)}
+	return writeResults{Path: a.Path, SHA256: string(st.SHA256), Kept: true}
 }
 
 func planWrite(p engine.Planning, a writeArgs, st writeState) (engine.Planned, writeResults) {
@@ -141,7 +142,7 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 	if !p.Observed || p.Unknown["content"] {
 		planned := engine.Planned{Needed: true, Summary: "write " + plans.ShowArg(p, "path", a.Path), Unknown: unknownResults(p, "changed", "path")}
 		if p.Unknown["content"] {
-			planned.Unknown = append(planned.Unknown, "sha256")
+			planned.Unknown = append(planned.Unknown, "sha256", "kept")
 		}
 		return planned, r
 	}

@@ -68,6 +68,7 @@ type dropinResults struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
 	Path    string `play:"path" doc:"The file."`
 	SHA256  string `play:"sha256" doc:"The SHA-256 of its content; empty if it is absent."`
+	Kept    bool   `play:"kept" doc:"Whether the file was left as it is because content is null."`
 }
 
 func (a dropinArgs) results(changed bool) dropinResults {
@@ -80,7 +81,7 @@ func (a dropinArgs) results(changed bool) dropinResults {
 
 // unchanged is the results where the file is left as it is.
 func (a dropinArgs) unchanged(s dropinState) dropinResults {
-	return dropinResults{Path: a.path(), SHA256: string(s.SHA256)}
+	return dropinResults{Path: a.path(), SHA256: string(s.SHA256), Kept: true}
 }
 
 // dropinMode makes a drop-in readable for all, since systemd shows its content anyway.
@@ -227,7 +228,7 @@ func planDropin(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned,
 func planContent(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned, dropinResults) {
 	r := a.results(true)
 	if p.Unknown["unit"] || p.Unknown["name"] || p.Unknown["runtime"] || p.Unknown["state"] {
-		return engine.Planned{Needed: true, Summary: "drop-in (known during the run), then daemon-reload", Unknown: []string{"changed", "path", "sha256"}}, r
+		return engine.Planned{Needed: true, Summary: "drop-in (known during the run), then daemon-reload", Unknown: []string{"changed", "path", "sha256", "kept"}}, r
 	}
 	if a.keeps() && !p.Unknown["content"] {
 		planned := engine.Planned{Summary: "left as it is, since its content is null"}
@@ -239,7 +240,7 @@ func planContent(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned
 	diff := &engine.Diff{Path: a.path(), Before: s.Before, After: a.content(), Exists: s.Exists, Removed: a.absent()}
 	planned := engine.Planned{Needed: true, Diff: diff}
 	if p.Unknown["content"] {
-		planned.Diff, planned.Unknown = nil, []string{"changed", "sha256"}
+		planned.Diff, planned.Unknown = nil, []string{"changed", "sha256", "kept"}
 		planned.Details = []engine.Detail{{Name: "path", Value: a.path()}}
 		planned.Summary = "write, then daemon-reload"
 		return planned, r

@@ -184,3 +184,48 @@ func (l *lab) wrongRecords(inventory string, args []string) {
 		l.shell(host, "! test -e "+programtest.DropIn+" && ! test -e /var/lib/etcd/member")
 	}
 }
+
+// TestLabBootstrapUnits creates a cluster on a host that is not Container Linux, with each way of giving etcd its settings.
+func TestLabBootstrapUnits(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "3.6", 1)
+	inventory := l.inventory("root", 1, func(int) string {
+		return "  member {\n    data_dir = \"/srv/etcd/data\"\n    settings = { quota-backend-bytes = \"4GiB\" }\n  }\n"
+	})
+	mask := filepath.Join(l.files, "mask.hcl")
+	text := "playbook \"mask\" { language = 1 }\ntask \"systemd_unit\" \"mask\" {\n  on_all = cluster.members\n  state = \"masked\"\n}\n"
+	if err := os.WriteFile(mask, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const variables, config = "EnvironmentFile=-/etc/default/etcd", "--config-file=/etc/etcd.yml"
+	for _, c := range []struct {
+		line, flag, prepare, file, layout string
+		isMasked                          bool
+	}{
+		{prepare: "install -d -o etcd /srv/etcd", file: "/etc/systemd/system/etcd.service.d/*", layout: "other"},
+		{flag: config, file: "/etc/etcd.yml", layout: "other"},
+		{line: variables, flag: config, prepare: "echo 'log-level: warn' >/etc/etcd.yml", file: "/etc/etcd.yml", layout: "other"},
+		{line: variables, isMasked: true, file: "/etc/default/etcd", layout: "debian"},
+	} {
+		l.shell(1, `systemctl stop etcd
+rm -rf /etc/systemd/system/etcd* /lib/systemd/system/etcd* /etc/systemd/system/*.wants/etcd* /etc/init.d/etcd
+rm -rf /usr/lib/coreos /etc/default/etcd /etc/etcd.yml /srv/etcd
+printf '%s\n' '[Service]' Type=notify User=etcd '`+c.line+`' 'ExecStart=/opt/etcd/etcd `+c.flag+`' \
+  '[Install]' WantedBy=multi-user.target >/etc/systemd/system/etcd.service
+systemctl daemon-reload
+`+c.prepare)
+		if c.isMasked {
+			l.etcdplay(0, "run", mask, "--yes", "-i", inventory)
+		}
+		out := l.etcdplay(0, "run", "bootstrap", "--yes", "-i", inventory)
+		if !strings.Contains(out, `layout = "`+c.layout+`"`) || strings.Contains(out, ":4001") {
+			t.Errorf("%+v: want that layout, without the old port of Container Linux:\n%s", c, out)
+		}
+		got := l.shell(1, "systemctl restart etcd && systemctl is-enabled etcd && stat -c %U /srv/etcd /srv/etcd/data/member && cat "+c.file)
+		for _, want := range []string{"enabled\nroot\netcd\n", "4294967296", "existing"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%+v: want %q in:\n%s", c, want, got)
+			}
+		}
+	}
+}

@@ -112,12 +112,6 @@ func (l *lab) clearPackage(user string) {
 		l.t.Errorf("a bootstrap over the package's clusters:\n%s", out)
 	}
 	l.etcdplay(0, clear...)
-	if out := l.etcdplay(1, begin...); !strings.Contains(strings.Join(strings.Fields(out), " "), "chown root: /var/lib/etcd && chmod 0755 /var/lib/etcd.") {
-		l.t.Errorf("a folder that etcd could swap:\n%s", out)
-	}
-	for host := 1; host <= 3; host++ {
-		l.rooted(host)
-	}
 	l.etcdplay(0, begin...)
 	for host := 1; host <= 3; host++ {
 		if out := l.shell(host, "ls -d /var/lib/etcd/default.package-*/member"); strings.Count(out, "\n") != 1 {

@@ -18,7 +18,7 @@ import (
 // offerEdit asks whether to write the edit into the inventory, and says what is left for the operator.
 // The run was successful whatever the answer is. With --yes nothing is asked, and nothing written.
 func (ui *Console) offerEdit(ctx context.Context, op *operation.Operation, e *operation.InventoryEdit) {
-	text := "\n" + describeCause(e.Corrections) + " "
+	text := "\n" + describeCause(e) + " "
 	switch {
 	case e.Written:
 		text += "In " + e.File + ":\n\n" + ui.Screen.Warn.ChangedLines(e.Old, e.New) + "\n"
@@ -47,11 +47,13 @@ func (ui *Console) offerEdit(ctx context.Context, op *operation.Operation, e *op
 	}
 }
 
-func describeCause(corrections []inventory.Correction) string {
+func describeCause(e *operation.InventoryEdit) string {
 	has := func(name string) bool {
-		return slices.ContainsFunc(corrections, func(c inventory.Correction) bool { return c.Name == name || c.Block == name })
+		return slices.ContainsFunc(e.Corrections, func(c inventory.Correction) bool { return c.Name == name || c.Block == name })
 	}
 	switch {
+	case e.IsOfNewCluster():
+		return "The cluster is new, and a restore on other hosts needs these values."
 	case has("members"):
 		return "The members have changed."
 	case has("id"):

@@ -34,6 +34,9 @@ type InventoryEdit struct {
 	observed inventory.Facts
 }
 
+// IsOfNewCluster reports whether the run has created the cluster.
+func (e *InventoryEdit) IsOfNewCluster() bool { return e.observed.Created != nil }
+
 // reviewInventory compares the inventory with what a successful run says about the cluster.
 func (op *Operation) reviewInventory(end *Result) {
 	observed := readObserved(op.Program, outputsOf(end.Outcome))
@@ -85,7 +88,7 @@ func summarize(corrections []inventory.Correction) string {
 // readObserved returns what the outputs say about the cluster. A playbook names the members in
 // inventory_members. Only then cluster_id and token count: other playbooks may mean anything by them.
 // One that moves members has the client URLs that their hosts had in old_client_urls. One that changes how
-// the cluster is reached has inventory_tls, inventory_auth or inventory_hosts.
+// the cluster is reached has inventory_tls, inventory_auth or inventory_hosts. One that creates it has inventory_created.
 func readObserved(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
 	outputs = withShippedOutputs(p, outputs)
 	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
@@ -103,6 +106,9 @@ func readObserved(p *engine.Program, outputs map[string]cty.Value) inventory.Fac
 	f.TLS, f.Auth, f.Hosts = tlsOf(outputs[outputTLS]), authOf(outputs[outputAuth]), membersOf(outputs["inventory_hosts"])
 	if f.Members == nil && (f.TLS != nil || f.Auth != nil || len(f.Hosts) > 0) {
 		f.Members, f.ID, f.Token = p.Cluster.Members, "", ""
+	}
+	if isTrue(outputs["inventory_created"]) {
+		f.Created = &p.Cluster
 	}
 	f.After = slices.DeleteFunc(slices.Clone(p.Hosts), func(h engine.HostSpec) bool { return !slices.Contains(f.Members, h.Name) })
 	return f

@@ -1,0 +1,25 @@
+# For a site that writes the whole file on each host: override content of one of these.
+task "systemd_dropin" "begin_new" {
+  when    = cluster.layout != "debian"
+  name    = cluster.dropin
+  state   = "present"
+  content = null
+}
+
+task "file" "begin_new_variables" {
+  when    = cluster.layout == "debian"
+  path    = cluster.env_file
+  content = null
+}
+
+locals {
+  has_own_new_file = { for name in local.names : name => (
+    task.begin_new[name].kept == false || task.begin_new_variables[name].kept == false
+  ) }
+}
+
+# The site's file has the membership, so only the settings of the inventory are added.
+task "etcd_configure" "begin_new_settings" {
+  when     = local.has_own_new_file[target.name] && length(cluster.settings[target.name]) > 0
+  settings = { for flag, value in cluster.settings[target.name] : flag => value if flag != "initial-cluster-state" }
+}
