@@ -12,6 +12,8 @@ var priorities = map[string]recovery.Priority{
 	"resume":               recovery.ResumingRun,
 	"abort":                recovery.AbortingRun,
 	"renew-certificates":   recovery.RenewingCertificates,
+	"first-certificates":   recovery.Replacing,
+	"clear-package":        recovery.Restoring,
 	"stop-member":          recovery.Stopping,
 	"start-member":         recovery.Starting,
 	"force-new-cluster-v2": recovery.Recovering,

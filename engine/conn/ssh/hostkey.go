@@ -17,6 +17,7 @@ type HostKeyError struct {
 	Type        string // of the key that the host presented
 	Fingerprint string // of that key, SHA256:…
 	File        string // the file with the entry that decided, or where the key can be added
+	KnownAs     string // the name that was looked up in File; "" if File is not a known_hosts file
 	Line        int    // of that entry; zero if there is none
 	Detail      string // more about the reason; may be empty
 }

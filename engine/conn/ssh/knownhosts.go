@@ -192,7 +192,7 @@ func (k *knownHosts) checkKey(addr string, names []string, key ssh.PublicKey) er
 // checkName checks the key of a host by one of its names. It returns nil if it accepts
 // the key.
 func (k *knownHosts) checkName(name string, key ssh.PublicKey) *HostKeyError {
-	refusal := &HostKeyError{Type: key.Type(), Fingerprint: ssh.FingerprintSHA256(key)}
+	refusal := &HostKeyError{KnownAs: name, Type: key.Type(), Fingerprint: ssh.FingerprintSHA256(key)}
 	cert, isCert := key.(*ssh.Certificate)
 	if isCert {
 		refusal.Fingerprint = ssh.FingerprintSHA256(cert.Key)

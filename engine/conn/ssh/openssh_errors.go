@@ -73,6 +73,7 @@ func parseHostKeyError(knownHosts, said string) error {
 	} else {
 		return nil
 	}
+	e.KnownAs = e.Host
 	// ssh prints the port only if it is not 22.
 	if host, port, found := strings.Cut(strings.TrimPrefix(e.Host, "["), "]:"); found {
 		e.Host = net.JoinHostPort(host, port)

@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
@@ -14,15 +13,13 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
-// timersTimeout limits how long a check waits for the hosts of timers: no longer than for a member.
-const timersTimeout = 3 * time.Second
-
 // readTimers returns the timers of a cluster. It asks the hosts that are known to have one, and those of the
 // backup places, where another operator may have installed one. A host that does not answer is left out: the
 // age of the backups shows whether its timer works.
 func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Subject, selection advice.Selection) []check.TimerFacts {
 	asked := map[string]bool{}
-	for _, o := range timers.FindNoted(state, s) {
+	noted := timers.FindNoted(state, s)
+	for _, o := range noted {
 		asked[o.On] = true
 	}
 	for _, place := range s.Cluster.Backups {
@@ -34,7 +31,7 @@ func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Su
 	if asked[timers.Here] {
 		specs = append(specs, inventory.LocalhostSpec())
 	}
-	ctx, cancel := context.WithTimeout(ctx, timersTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timers.ListTimeout)
 	defer cancel()
 	found := lists.MapParallel(specs, func(spec engine.HostSpec) (all []check.TimerFacts) {
 		host, err := pool.Host(ctx, spec)
@@ -45,7 +42,18 @@ func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Su
 		if on == inventory.Localhost {
 			on = timers.Here
 		}
-		list, _ := timers.List(ctx, host, s.Cluster.Name, nil) // like a host that does not answer
+		list, err := timers.List(ctx, host, s.Cluster.Name, nil)
+		if err != nil { // like a host that does not answer
+			return nil
+		}
+		for _, o := range noted {
+			if o.On == on && !o.IsAmong(list) {
+				all = append(all, check.TimerFacts{
+					Playbook: o.Playbook, Host: timers.HostTitle(on), Unit: o.Job().Name(),
+					Missing: o.DescribeMissing(), Update: o.Update(selection), Remove: o.Removal(selection),
+				})
+			}
+		}
 		for _, t := range list {
 			if t.Origin != nil && !t.Origin.IsFor(s) {
 				continue

@@ -36,6 +36,7 @@ Maintenance, such as an upgrade, is left to you.
 
 To renew expired certificates, repair needs a source of new ones: pass ca_file and
 ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.
+A reinstalled host that has etcd gets its first certificates from the same source.
 
 Exit code: 0 if the cluster is healthy, 1 if it is not yet. If a step cannot start or is
 interrupted, the exit code is the same as for run.`,

@@ -44,13 +44,14 @@ func (op *Operation) reviewInventory(end *Result) {
 		end.Timers = op.findOldCertificates()
 		return
 	}
+	left := lists.Without(op.Program.Cluster.Members, observed.Members...)
 	if op.KeepsMembers {
 		observed.Members, observed.After = op.Program.Cluster.Members, observed.Before
 	}
 	if !slices.Equal(slices.Sorted(slices.Values(observed.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
 		end.Members = observed.Members
 	}
-	end.Timers = op.findOutdatedTimers(observed)
+	end.Timers = op.findOutdatedTimers(observed, left)
 	edit := op.prepareEdit(observed)
 	if len(edit.Corrections) == 0 {
 		return

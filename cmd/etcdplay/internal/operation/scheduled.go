@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -98,15 +99,17 @@ func (op *Operation) findOldCertificates() (sentences []string) {
 	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	for _, o := range timers.FindNoted(op.state, s) {
 		if o.HasOldCertificates(s) {
-			sentences = append(sentences, "The "+o.Title()+" has copies of this machine's former certificates. Update them now: `"+o.Update(site.SelectionOf(op.Invocation))+"`")
+			outdated := "The " + o.Title() + " has copies of this machine's former certificates. Update them now: `" + o.Update(site.SelectionOf(op.Invocation)) + "`"
+			sentences = append(sentences, cmp.Or(op.describeMissingTimer(o, s), outdated))
 		}
 	}
 	return sentences
 }
 
 // findOutdatedTimers returns a sentence about each timer whose copy of the inventory does not describe the
-// cluster after a run, and about timers and backups on hosts that have lost their members. It contacts no host.
-func (op *Operation) findOutdatedTimers(observed inventory.Facts) (sentences []string) {
+// cluster after a run, and about timers and backups on hosts that have lost their members. It does not contact the
+// hosts in left, because the run may have been told that they are lost.
+func (op *Operation) findOutdatedTimers(observed inventory.Facts, left []string) (sentences []string) {
 	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	noted := timers.FindNoted(op.state, s)
 	s.Cluster.Members = observed.Members
@@ -123,6 +126,12 @@ func (op *Operation) findOutdatedTimers(observed inventory.Facts) (sentences []s
 		return slices.Contains(op.Program.Cluster.Members, host) && !slices.Contains(observed.Members, host)
 	}
 	for _, o := range noted {
+		if !slices.Contains(left, o.On) {
+			if missing := op.describeMissingTimer(o, s); missing != "" {
+				sentences = append(sentences, missing)
+				continue
+			}
+		}
 		if observed.Auth != nil {
 			o.AssumeNoLogin()
 		}
@@ -139,4 +148,23 @@ func (op *Operation) findOutdatedTimers(observed inventory.Facts) (sentences []s
 		}
 	}
 	return sentences
+}
+
+// describeMissingTimer asks the host of a timer. It returns "" unless the host shows that the timer is gone.
+func (op *Operation) describeMissingTimer(o *timers.Origin, s timers.Subject) string {
+	spec := lists.Find(s.Hosts, func(h engine.HostSpec) bool { return h.Name == o.On && h.Connection.Kind == "ssh" })
+	if spec == nil || o.On == timers.Here {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(op.ended, timers.ListTimeout)
+	defer cancel()
+	host, err := op.Hosts.Host(ctx, *spec)
+	if err != nil {
+		return ""
+	}
+	list, err := timers.List(ctx, host, s.Cluster.Name, nil)
+	if err != nil || o.IsAmong(list) {
+		return ""
+	}
+	return o.DescribeMissing() + " Install it again: `" + o.Update(site.SelectionOf(op.Invocation)) + "`"
 }

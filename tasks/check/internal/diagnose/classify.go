@@ -268,6 +268,10 @@ func (j *judge) classifyRole(h *facts.Host) recovery.Role {
 		return recovery.Retired
 	case !h.WasRead():
 		return recovery.Missing
+	case j.isReinstalled(h) && j.hasSuccessors():
+		return recovery.Retired
+	case j.isReinstalled(h): // it has no unit that could show why its member was removed
+		return recovery.Missing
 	case j.isRetired(h):
 		return recovery.Retired
 	case j.hasSuccessors() && wasEmptiedByRun:

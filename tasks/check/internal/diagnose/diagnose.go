@@ -25,6 +25,9 @@ type Diagnosis struct {
 	Tolerance   int   // how many voters may fail, whichever they are
 	Findings    []*Finding
 	Salvageable []string // see listSalvageable
+
+	// Reinstalled has these hosts as they were read, by name. Hosts has them without their etcd; see noteReinstalled.
+	Reinstalled map[string]*facts.Host
 }
 
 // Status says whether the cluster answers.
@@ -53,6 +56,7 @@ type judge struct {
 // Judge finds what is wrong. The same facts always have the same diagnosis.
 func Judge(f facts.Facts) *Diagnosis {
 	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	j.noteReinstalled()
 	j.ID = j.findClusterID()
 	j.Status = j.findStatus()
 	j.Tolerance = j.tolerance()
@@ -102,7 +106,9 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.keepSpeedFindings()
 	}
 	for _, found := range j.Findings {
+		j.addPreparations(found)
 		j.leaveToManager(found)
+		j.leaveSharedMachine(found)
 		j.Level = max(j.Level, found.Level)
 	}
 	return &j.Diagnosis

@@ -41,6 +41,9 @@ func lacksWAL(h *facts.Host) bool {
 func (j *judge) hasSuspiciousLoss(h *facts.Host) bool {
 	good, _ := j.listGoodSetups(h)
 	isWidespread := lists.Count(j.Hosts, lacksWAL) >= min(2, len(j.Hosts))
+	if h.Unconfigured || j.isReinstalled(h) { // a new system does not know the old data disk
+		return true
+	}
 	return lacksWAL(h) && (isWidespread || h.Setup.HasOtherPlace(good))
 }
 

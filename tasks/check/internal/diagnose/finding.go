@@ -34,6 +34,7 @@ type Finding struct {
 	Shown     []Remedy    // runs and plans to print as commands; repair does not choose from these
 	Logs      []string    // the hosts whose logs a person should read
 	Delegated *Delegation // set if the tool that runs the cluster has to do the job
+	Withheld  []Remedy    // that playbooks would refuse; see SharedMachine
 
 	Need    Need     // what a person has to do first; "" if nothing
 	Hosts   []string // where

@@ -84,7 +84,7 @@ func findLeader(v recovery.Voters) *world.Member {
 	})
 }
 
-// judgeObstacles returns the hosts on which no etcd can serve. Each that was read gets a finding, unless it has one.
+// judgeObstacles returns the hosts on which no etcd can serve. Each that answers gets a finding, unless it has one.
 func (j *judge) judgeObstacles() (blocked []string) {
 	for _, h := range j.Hosts {
 		o := j.findObstacle(h)
@@ -92,7 +92,7 @@ func (j *judge) judgeObstacles() (blocked []string) {
 			continue
 		}
 		blocked = append(blocked, h.Name)
-		if h.WasRead() && !o.hasOwnFinding() {
+		if h.Answers() && !o.hasOwnFinding() {
 			j.addOn(Critical, "member-down", h, HostBlocked{j.explain(world.Member{Host: h.Name})}).adviseFix(o)
 		}
 	}
@@ -168,7 +168,7 @@ func (j *judge) adviseElection(f *Finding, v recovery.Voters) {
 
 // adviseBlocked is for a cluster that needs a person before anything else, since hosts cannot be read or cannot run etcd.
 func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, blocked []string) {
-	unread := lists.Filter(blocked, func(host string) bool { return !j.Host(host).WasRead() })
+	unread := lists.Filter(blocked, func(host string) bool { return !j.Host(host).Answers() })
 	switch {
 	case len(unread) > 0:
 		f.advise(PowerOnHosts, unread...).require(NeedHost, unread...)

@@ -5,6 +5,8 @@ package diagnose
 func (j *judge) judgeTimers() {
 	for _, t := range j.Timers {
 		switch {
+		case t.Missing != "":
+			j.add(Warning, "timer-missing", wholeCluster, TimerMissing{t})
 		case t.Outdated != "":
 			j.add(Warning, "timer-outdated", wholeCluster, TimerOutdated{t})
 		case t.Off:

@@ -24,6 +24,7 @@ type ObstacleKind int
 const (
 	// These keep any etcd from serving; see findObstacle.
 	NoConnection ObstacleKind = iota
+	LoginRefused
 	HostUnread
 	RunsOutsideUnit
 	EphemeralData
@@ -91,6 +92,8 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 	switch {
 	case !h.WasRead() && j.Connection(h.Name).Kind == "none":
 		return newObstacle(h, NoConnection, NeedHost)
+	case h.Login != nil:
+		return newObstacle(h, LoginRefused, NeedHost)
 	case !h.WasRead():
 		return newObstacle(h, HostUnread, NeedHost)
 	case h.OutsideUnit != "" && (h.State == "" || !j.answersOn(h)):
@@ -101,6 +104,10 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return newObstacle(h, NoManifest, NeedProgram)
 	case len(h.Pod.Rivals) > 0:
 		return newObstacle(h, RivalManifest, NeedSettings)
+	case h.Unconfigured && h.Unmounted.Dir != "":
+		return newObstacle(h, DiskUnmounted, NeedDisk)
+	case h.Unconfigured && len(h.OtherWALs) > 0:
+		return newObstacle(h, WALElsewhere, NeedSettings, h.OtherWALs...)
 	case h.State == "" && h.Unit != "":
 		return newObstacle(h, NoUnit, NeedProgram)
 	case h.EngineStopped:

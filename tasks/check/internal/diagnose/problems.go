@@ -348,6 +348,8 @@ type (
 	}
 	// TimerOutdated has an old copy of the inventory.
 	TimerOutdated struct{ Timer facts.Timer }
+	// TimerMissing was installed, and is gone.
+	TimerMissing struct{ Timer facts.Timer }
 	// TimerOff is not active.
 	TimerOff struct{ Timer facts.Timer }
 	// TimerFailed in its last run.

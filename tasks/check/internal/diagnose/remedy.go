@@ -30,6 +30,7 @@ type Remedy struct {
 	Source       *sources.Source // that is restored
 	AtRisk       []string        // the hosts with writes that the leader may overwrite after a start
 	Lost         []string        // the hosts that a new cluster does without
+	JoinLater    []string        // the reinstalled hosts that it also begins without
 	Emptied      []string        // the hosts that have lost their data at the same time
 	LostV2Keys   int
 	Preparations []Preparation // what a person has to do on Host first

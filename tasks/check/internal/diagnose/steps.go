@@ -119,6 +119,9 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 		r = j.remedyForRemove(s, host)
 	case recovery.RemoveToRejoin:
 		r = j.removeMember(RemovesUntilJoin, m.Member, "rejoin=true")
+		if j.Reinstalled[host] != nil { // which has nothing to stop or to set aside
+			r.Vars = slices.Replace(r.Vars, 0, 1, "member="+host, "lost=true")
+		}
 		r.Rejoins = []string{host}
 	case recovery.Replace:
 		r = j.remedyForReplace(s, host)
@@ -127,6 +130,7 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 	default:
 		r = j.remedyForNewCluster(s)
 		r.Lost = j.listLost()
+		r.JoinLater = j.listLaterJoins(s)
 	}
 	r.Host = host
 	r.Revision = m.Copy.Revision
@@ -159,7 +163,7 @@ func (j *judge) remedyForJoin(s recovery.Step, host string) Remedy {
 		return j.newRemedy(ReplacesLostHost, "scale", "new="+spare)
 	case s.Doubt == recovery.IsLost:
 		return Remedy{}
-	case j.Host(host).NoData:
+	case j.Host(host).NoData && !j.hasPackageData(host):
 		return j.newRemedy(j.findCostOfNewMember(s), "join-member", "new="+host)
 	}
 	return j.newRemedy(j.findCostOfNewMember(s), "join-member", "new="+host, "set_old_data_aside=true")

@@ -14,7 +14,7 @@ import (
 // remedyForNewCluster is remedyFor for the actions that replace the whole cluster.
 func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	var vars []string
-	if lost := j.listLost(); len(lost) > 0 {
+	if lost := append(j.listLost(), j.listLaterJoins(s)...); len(lost) > 0 {
 		vars = append(vars, "lost="+listHosts(lost))
 	}
 	source := j.findSource()
@@ -81,6 +81,16 @@ func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 // listLost returns the hosts that a new cluster would have to do without.
 func (j *judge) listLost() []string {
 	return hostsOn(lists.Filter(j.state.Machines, (*recovery.Machine).MayBeLost))
+}
+
+// listLaterJoins returns the reinstalled hosts that a recovery from a member's data leaves out. The cluster then serves
+// again before anything has to be installed.
+func (j *judge) listLaterJoins(s recovery.Step) []string {
+	usesSurvivor := s.Action == recovery.Recover || s.Action == recovery.Force
+	if !usesSurvivor || j.HasQuorum() {
+		return nil
+	}
+	return j.hostsThat(j.isReinstalled)
 }
 
 // restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.

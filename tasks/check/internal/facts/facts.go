@@ -104,7 +104,9 @@ type Timer struct {
 	Failed         bool   // its last run
 	Off            bool
 	Outdated       string // a sentence about its copy of the inventory; "" if that is up to date
-	Update         string // the command that updates it
+	Missing        string `json:",omitempty"` // a sentence, if it was installed from this machine and is gone
+	Update         string // the command that updates it, or installs it again
+	Remove         string `json:",omitempty"` // the command after which it is no longer missed
 }
 
 // Naming is what the commands of a report need, so that they concern this cluster.

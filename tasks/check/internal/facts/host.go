@@ -18,9 +18,10 @@ import (
 // Host is all that was read on a host of the inventory. What could not be read is zero.
 type Host struct {
 	Name     string
-	Why      string      // why it could not be read; "" if it was
-	Unread   UnreadCause // the kind of Why
-	CutShort bool        // some probes have timed out, so a probe that has found nothing proves nothing
+	Why      string        // why it could not be read; "" if it was
+	Unread   UnreadCause   // the kind of Why
+	Login    *RefusedLogin `json:",omitempty"` // set if the host answers, but no login was made
+	CutShort bool          // some probes have timed out, so a probe that has found nothing proves nothing
 
 	// The unit.
 	Manager               string // the tool that runs etcd instead of a unit: kubeadm, k3s or rke2
@@ -84,6 +85,11 @@ type Host struct {
 	ClientUntil    time.Time // when that expires
 	Reach          Reach
 	AskedElsewhere bool // its member was asked at another address than it advertises
+
+	// Unconfigured is set if no member serves on the host, it has no unit or one without a member's settings, and the
+	// inventory's data directory is DataDir or has no data. Unmounted, OtherWALs and IdleDisks are then read too, and
+	// Unmounted includes the disks for the binary.
+	Unconfigured bool `json:",omitempty"`
 
 	Setup Setup // read on all hosts if any of them is examined or disconnected
 
@@ -225,6 +231,9 @@ func (h *Host) IsObserved() bool { return h.Name != "" }
 
 // WasRead reports whether the host has answered.
 func (h *Host) WasRead() bool { return h.IsObserved() && h.Why == "" }
+
+// Answers reports whether the host is up, even if no login was made.
+func (h *Host) Answers() bool { return h.WasRead() || h.Login != nil }
 
 // IsIdle reports whether the host shows that no etcd runs there.
 func (h *Host) IsIdle() bool {

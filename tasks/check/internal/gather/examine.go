@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
@@ -137,7 +139,26 @@ func (h *hostReader) readClues(ctx context.Context, r conn.Reader, isDisconnecte
 	})
 	h.LacksInodes = p.LacksInodes(ctx)
 	h.IdleDisks = p.ListIdleDisks(ctx)
-	h.OtherWALs = p.FindOtherLogs(ctx)
+	h.OtherWALs = lists.Without(p.FindOtherLogs(ctx), h.listForeignWALs()...)
+}
+
+// listForeignWALs returns the WAL directories that the etcd of another service or container has open. An etcd that was
+// started by hand does not count, because it may run on the member's data.
+func (h *hostReader) listForeignWALs() (dirs []string) {
+	for _, p := range h.seen.Listing.Processes {
+		isMember := p.Unit == h.Unit || (h.seen.Process != nil && h.seen.Process.PID == p.PID)
+		isSupervised := p.Container != "" || strings.HasSuffix(p.Unit, ".service")
+		if isMember || !isSupervised {
+			continue
+		}
+		for _, wal := range p.Logs {
+			file := p.HostPath(wal.Path)
+			if file != "" && !wal.Hidden {
+				dirs = append(dirs, path.Dir(file))
+			}
+		}
+	}
+	return dirs
 }
 
 // hostScript prints two lines: the options of the file system of the data directory $1, and a file of the data

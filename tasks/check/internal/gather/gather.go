@@ -142,6 +142,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 		}
 	}
 	g.examineHosts(ctx, focus)
+	g.examineUnconfigured(ctx)
 	g.readFailedRestarts(ctx)
 	hideSetupValues(f.Hosts)
 	tryData(ctx, l, g.hosts, o.TrialTime)

@@ -68,6 +68,7 @@ func (g *Reading) readHosts(ctx context.Context, l engine.Look) {
 				trying.Wait()
 			}
 			h.Unread = classifyUnread(err)
+			h.Login = findRefusedLogin(err)
 			h.Why = describeUnread(spec.Name, err)
 		})
 	}

@@ -43,6 +43,17 @@ func (h Host) FindMissingMount(ctx context.Context) facts.Mount {
 	return facts.Mount{AtBoot: lines[0] == "1", At: lines[1], Dir: lines[2]}
 }
 
+// FindMissingMountOf is FindMissingMount for any directories.
+func (h Host) FindMissingMountOf(ctx context.Context, dirs []string) facts.Mount {
+	for _, dir := range dirs {
+		h.DataDir = dir
+		if missing := h.FindMissingMount(ctx); missing.Dir != "" {
+			return missing
+		}
+	}
+	return facts.Mount{}
+}
+
 // LacksInodes reports whether the disk of the data or the log cannot have the files of a member. Some file
 // systems have no limit, and count none.
 func (h Host) LacksInodes(ctx context.Context) bool {

@@ -10,20 +10,25 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 )
 
-func thenRepair() string { return " Then " + advice.Inline("repair") + " starts etcd again." }
+func (w Writer) thenRepair() string {
+	if w.SharedMachine() != nil {
+		return " Then start etcd again."
+	}
+	return " Then " + advice.Inline("repair") + " starts etcd again."
+}
 
 // describeRefused words the obstacle SettingsRefused.
-func describeRefused(b diagnose.Blame) *Text {
-	return say("etcd exits with an error "+describeBlame(b), "Correct the setting that etcd's error names. No start succeeds before that."+thenRepair())
+func (w Writer) describeRefused(b diagnose.Blame) *Text {
+	return say("etcd exits with an error "+describeBlame(b), "Correct the setting that etcd's error names. No start succeeds before that."+w.thenRepair())
 }
 
 // describeBlames words the cure CorrectThenStart.
-func describeBlames(blames []diagnose.Blame) string {
+func (w Writer) describeBlames(blames []diagnose.Blame) string {
 	var all groups
 	for _, b := range blames {
 		all.add(describeBlame(b), b.Host.Name)
 	}
-	return strings.Join(all.format("On %s, etcd's error is %s.", prose.List), " ") + " First correct that setting, or what it refers to." + thenRepair()
+	return strings.Join(all.format("On %s, etcd's error is %s.", prose.List), " ") + " First correct that setting, or what it refers to." + w.thenRepair()
 }
 
 // describeBlame returns "about SETTING in FILE:LINE", and says which of these files have changed.

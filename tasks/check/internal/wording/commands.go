@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
@@ -61,6 +62,10 @@ func (w Writer) listCureCommands(f *diagnose.Finding) []string {
 	case diagnose.MoveLeaderThenReplace:
 		if len(c.Hosts) == 0 {
 			return []string{w.etcdctl("move-leader " + c.Members[0].ID)}
+		}
+	case diagnose.StartMember, diagnose.StartAfterError, diagnose.RestartFrozen:
+		if len(f.Withheld) > 0 && !f.Withheld[0].Manual {
+			return w.startByHand(f.Host.Name)
 		}
 	case diagnose.StartManually:
 		return w.startByHand(f.Host.Name)
@@ -147,6 +152,15 @@ func (w Writer) onHost(name string, words ...string) string {
 	if c.Kind == "local" {
 		return command(words...)
 	}
+	address := spec.Address
+	if c.User != "" {
+		address = c.User + "@" + address
+	}
+	return command(append(append(sshTo(c), address), words...)...)
+}
+
+// sshTo returns ssh with the options that lead to a host.
+func sshTo(c engine.Connection) []string {
 	ssh := []string{"ssh"}
 	if c.Port != 0 && c.Port != 22 {
 		ssh = append(ssh, "-p", strconv.Itoa(c.Port))
@@ -154,11 +168,7 @@ func (w Writer) onHost(name string, words ...string) string {
 	if c.ProxyJump != "" {
 		ssh = append(ssh, "-J", c.ProxyJump)
 	}
-	address := spec.Address
-	if c.User != "" {
-		address = c.User + "@" + address
-	}
-	return command(append(append(ssh, address), words...)...)
+	return ssh
 }
 
 // inShellOn is onHost for a script, whose patterns only root may be able to expand.

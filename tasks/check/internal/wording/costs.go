@@ -57,6 +57,9 @@ func (w Writer) CostOf(r diagnose.Remedy) string {
 	if r.Waits {
 		text = fmt.Sprintf("Blocked for now by safety rule %s: %s. %s", r.Refusal.ID, r.Refusal.Text, text)
 	}
+	if len(r.JoinLater) > 0 {
+		text += " The cluster begins without " + prose.List(r.JoinLater) + ". Keep members in the inventory as it is, so that `" + w.Command("repair") + "` adds the missing members afterwards."
+	}
 	if len(r.Emptied) > 0 {
 		text += " Find out first why " + prose.List(r.Emptied) + " lost their data at the same time."
 	}

@@ -102,7 +102,7 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 	case diagnose.FixObstacle:
 		return w.describeObstacle(c.Obstacle).Cure
 	case diagnose.CorrectThenStart:
-		return describeBlames(c.Blames)
+		return w.describeBlames(c.Blames)
 	case diagnose.FixUnderManager:
 		return "On its host, " + f.Host.Manager + " runs etcd. Fix the errors in the logs below; etcd is then started automatically. " + w.Manager().Advice() + "."
 	case diagnose.ChooseDataAndStop:
@@ -190,6 +190,17 @@ func (w Writer) describeDelegation(d *diagnose.Delegation) string {
 	}
 	condition, _ := w.describeCondition(d.Remedy)
 	return " " + when(d.Remedy.Condition != diagnose.Unconditional, condition+": ") + w.Manager().OwnWay(d.Job)
+}
+
+// describeSharedMachine returns sentences, after a space, for a finding that a playbook would otherwise end.
+func (w Writer) describeSharedMachine(f *diagnose.Finding) string {
+	hosts := w.SharedMachine()
+	needsRun := len(f.Withheld) > 0 || f.Cure.Kind == diagnose.FixObstacle
+	if hosts == nil || !needsRun {
+		return ""
+	}
+	return " The members " + prose.List(hosts) + " are on one host. Several members on one host can be checked and backed up, " +
+		"but playbooks that change the cluster need a host for each member. Do this job with etcdctl and the tool that starts these members."
 }
 
 // describeManagedRecovery returns sentences, after a space, for a cluster without a quorum that playbooks may not change.

@@ -35,6 +35,9 @@ func (w Writer) describeDownWith(d diagnose.Down, onHost string) string {
 		why += "; its host: " + unit
 	}
 	found := cmp.Or(describeDataFault(d), h.Unowned, describeTolerated(h))
+	if read := w.Reinstalled[h.Name]; read != nil {
+		why, found = describeReinstalled(read), ""
+	}
 	if d.Obstacle != nil {
 		found = w.describeObstacle(d.Obstacle).Cause
 	}
@@ -42,6 +45,19 @@ func (w Writer) describeDownWith(d diagnose.Down, onHost string) string {
 		why += "; " + found
 	}
 	return why
+}
+
+// describeReinstalled takes the host as it was read.
+func describeReinstalled(h *facts.Host) string {
+	const unconfigured = "etcd on its host was never configured, as after a reinstallation: "
+	full := when(h.IsFull(), ", and the disk for its data is full")
+	switch {
+	case h.NoUnit:
+		return "its host has no etcd, as after a reinstallation: there is no " + h.Unit + " and no data" + full
+	case h.Outline() != nil:
+		return unconfigured + h.Unit + " has only started an unused cluster of its own" + full
+	}
+	return unconfigured + h.Unit + " has no member settings, and there is no data" + full
 }
 
 // describeUnit says why etcd does not run on the host; "" if it may.

@@ -35,7 +35,7 @@ func (w Writer) describeUnbound(o *diagnose.Obstacle) *Text {
 			further = append(further, item.Text)
 		}
 	}
-	cure := "Give the host that address again, or correct " + cmp.Or(prose.List(settings), "etcd's listen URLs") + "." + thenRepair()
+	cure := "Give the host that address again, or correct " + cmp.Or(prose.List(settings), "etcd's listen URLs") + "." + w.thenRepair()
 	switch {
 	case len(o.Items) == 0:
 		return say(describeLostAddress(l), cure)

@@ -19,6 +19,12 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 	switch o.Kind {
 	case diagnose.NoConnection:
 		return say("", "Check whether its host and etcd are running. If you add a connection for the host to the inventory, etcdplay can look for the cause there.")
+	case diagnose.LoginRefused:
+		t := w.describeLogin(h)
+		if len(t.Commands) > 0 && w.SharedMachine() == nil {
+			t.Commands = append(t.Commands, w.Command("repair"))
+		}
+		return t
 	case diagnose.HostUnread:
 		return say("", "Start its host again, or correct its connection in the inventory.", w.powerOn(h.Name)...)
 	case diagnose.RunsOutsideUnit:
@@ -75,7 +81,7 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 	case diagnose.PortTaken:
 		return say("another process listens at "+h.Listening, "Stop that process.", w.onHost(h.Name, "ss", "-tlnp"))
 	case diagnose.SettingsRefused:
-		return describeRefused(o.Blame)
+		return w.describeRefused(o.Blame)
 	case diagnose.DataDisplaced:
 		return say("etcd has different data files open than its next start would find, and either set may be the right one",
 			"If the files that etcd has open are right, put them back. Otherwise stop etcd on all affected hosts, and check again.")

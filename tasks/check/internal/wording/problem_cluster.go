@@ -19,6 +19,9 @@ func (w Writer) clusterProblem(f *diagnose.Finding) *Text {
 	case diagnose.Outage:
 		return say(w.describeOutage(p)+w.describeMoved(p.Moved), "")
 	case diagnose.HostBlocked:
+		if f.Host.Login != nil {
+			return say(fmt.Sprintf("Could not read %s: %s.", f.About, f.Host.Why), "")
+		}
 		return say(fmt.Sprintf("etcd cannot serve on %s: %s.", f.About, cmp.Or(w.describeObstacle(p.Down.Obstacle).Cause, describeUnit(p.Down))), "")
 	case diagnose.LockedOut:
 		return say(engine.Capitalize(w.Cluster.Why)+".",

@@ -51,7 +51,7 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.ServesDamage:
 		damage := cmp.Or(w.Database.Damage, "it lacks "+w.Database.Missing.String()+", which no compaction has removed")
 		return say("The database of "+f.About+" is damaged, and has probably lost keys: "+damage+".",
-			"Stop etcd on all members now, because each write can overwrite the lost keys. Then run `"+w.Command("repair")+"`, which salvages them or offers a backup.")
+			"Stop etcd on all members now, because each write can overwrite the lost keys. Then run `"+w.salvageCommand()+"`, which salvages them"+when(w.SharedMachine() == nil, " or offers a backup")+".")
 	case diagnose.DatabaseUnread:
 		return say("The database of "+f.About+" was not searched for missing revisions: "+prose.OneLine(w.Database.Unread)+".", "")
 	case diagnose.HistoryChanged:

@@ -46,8 +46,12 @@ func (w Writer) hostProblem(f *diagnose.Finding) *Text {
 		if p.Partly {
 			why, cure = "some checks timed out", "Check the load and the mounts on the host."
 		}
+		fix := say("", cure)
+		if first := w.Host(f.Names[0]); first.Login != nil {
+			fix = w.describeLogin(first)
+		}
 		return say(fmt.Sprintf("Could not read %s (%s).", w.names(f.Names), why)+
-			when(f.Level > diagnose.Note, " So it is not known whether the disk has free space, or whether etcd would start again."), cure)
+			when(f.Level > diagnose.Note, " So it is not known whether the disk has free space, or whether etcd would start again."), fix.Cure, fix.Commands...)
 	case diagnose.InitialStateNew:
 		restarts := "This restarts no member."
 		if w.Host(f.Names[0]).Supervisor().StagesEdits {

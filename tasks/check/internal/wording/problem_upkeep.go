@@ -50,6 +50,8 @@ func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 		}), " "), "Take a backup now, and find out in the recorder's log why it has not taken one.")
 	case diagnose.BackupsOld:
 		return describeOldBackups(p)
+	case diagnose.TimerMissing:
+		return say(p.Timer.Missing, "Install it again. If it was removed on purpose, run `"+p.Timer.Remove+"` instead.", p.Timer.Update)
 	case diagnose.TimerOutdated:
 		return say(p.Timer.Outdated+when(p.Timer.Failed, " Its last run has failed."), "Update the timer's copy of the inventory.", p.Timer.Update)
 	case diagnose.TimerOff:

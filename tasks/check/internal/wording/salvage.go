@@ -12,7 +12,7 @@ import (
 func (w Writer) describeSalvages() (text string) {
 	if untried := w.ListUntriedSalvages(); len(untried) > 0 {
 		return " The damaged data of " + prose.List(untried) + " may still have later writes, so do not start etcd there. `" +
-			w.Command("repair") + "` first tries to salvage it."
+			w.salvageCommand() + "` first tries to salvage it."
 	}
 	if slices.ContainsFunc(w.Sources.Sources, func(s sources.Source) bool { return s.Kind == sources.Salvage }) {
 		return ""
@@ -36,4 +36,12 @@ func (w Writer) describeWritesInWAL(r diagnose.Remedy) string {
 		return ""
 	}
 	return " Its WAL has up to " + prose.Count(int(d.Ahead), "more write") + ", which restore-v3 keeps with --var salvage=" + r.Host + "."
+}
+
+// salvageCommand returns repair, unless that could not restore the result.
+func (w Writer) salvageCommand() string {
+	if w.SharedMachine() != nil {
+		return w.Command("salvage", "HOST:DATA_DIR", "-o", "salvaged.db")
+	}
+	return w.Command("repair")
 }
