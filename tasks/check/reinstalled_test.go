@@ -120,6 +120,17 @@ func TestReinstalledGetsCertificates(t *testing.T) {
 	}
 }
 
+func TestPackageIsClearedBeforeRecovery(t *testing.T) {
+	f := withData(3)
+	f.cutPower()
+	f.reinstall(1)
+	startPackage(f.reinstall(2))
+	const want = "clear-package hosts=c; recover-quorum-v3 lost=b,c"
+	if got := listSteps(f); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestRefusedLogin(t *testing.T) {
 	const accept = "ssh -p 2222 -o StrictHostKeyChecking=ask -o UserKnownHostsFile=/keys core@10.0.0.2 true"
 	for problem, want := range map[string]string{

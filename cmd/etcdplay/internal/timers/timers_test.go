@@ -248,3 +248,12 @@ Origin={"arguments": ["backup"]}
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestIsAmong(t *testing.T) {
+	o := &Origin{Playbook: "backup", Cluster: "prod"}
+	for unit, want := range map[string]bool{"etcdplay-backup-prod": true, "etcdplay-defrag-prod": false} {
+		if got := o.IsAmong([]Timer{{Unit: unit}}); got != want {
+			t.Errorf("%s: got %v, want %v", unit, got, want)
+		}
+	}
+}

@@ -102,22 +102,31 @@ func (j *judge) addPreparations(f *Finding) {
 	case "replace-member", "join-member":
 		hosts = lists.Filter(hosts, func(host string) bool { return host == next.Host })
 	case "restore-v3":
-		running := lists.Filter(hosts, func(host string) bool { return j.hasPackageData(host) && j.Reinstalled[host].Runs() })
-		if len(running) > 0 {
-			first = append(first, j.newRemedy(SetsCopyAside, "clear-package", "hosts="+listHosts(running)))
-		}
+		first = j.clearRunningPackages()
+	case "recover-quorum-v3", "force-new-cluster-v2":
+		first = j.clearRunningPackages()
+		hosts = nil // they join later
 	default:
 		return
 	}
 	source := lists.Filter(j.RenewalVars, isCertificateSource)
 	hosts = lists.Filter(hosts, j.canTakeCertificates)
 	if len(source) > 0 && len(hosts) > 0 {
-		first = append(first, j.newRemedy(LosesNothing, "first-certificates", append([]string{"hosts=" + listHosts(hosts)}, source...)...))
+		first = append(first, j.newRemedy(InstallsCertificates, "first-certificates", append([]string{"hosts=" + listHosts(hosts)}, source...)...))
 	}
 	if len(first) > 0 {
 		f.show(first...).show(next)
 		f.Remedies = append(first, f.Remedies...)
 	}
+}
+
+// clearRunningPackages returns at most one run. No playbook makes a new cluster while another etcd answers on its hosts.
+func (j *judge) clearRunningPackages() []Remedy {
+	running := j.hostsThat(func(h *facts.Host) bool { return j.hasPackageData(h.Name) && j.Reinstalled[h.Name].Runs() })
+	if len(running) == 0 {
+		return nil
+	}
+	return []Remedy{j.newRemedy(ClearsUnusedCluster, "clear-package", "hosts="+listHosts(running))}
 }
 
 // canTakeCertificates is false for a host without etcd, because that lacks the user who has to own the keys.

@@ -69,6 +69,8 @@ const (
 	CompactsForAlarm
 	RaisesQuota
 	RenewsFiles
+	InstallsCertificates
+	ClearsUnusedCluster
 	ResumesRun
 	ResumesElsewhere
 	AbortsRun

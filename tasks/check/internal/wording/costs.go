@@ -38,6 +38,8 @@ var costs = map[diagnose.Cost]string{
 	diagnose.SetsClusterAside:         "the current data is set aside. You must type a confirmation.",
 	diagnose.CompactsHistory:          "Old revisions are compacted. Current keys are kept.",
 	diagnose.RaisesQuota:              "Use this if current keys fill the database. Each member is restarted with a higher quota.",
+	diagnose.InstallsCertificates:     "first-certificates changes only TLS files.",
+	diagnose.ClearsUnusedCluster:      "clear-package sets only unused clusters aside.",
 	diagnose.RenewsFiles:              "Nothing is lost, and the old files are kept.",
 	diagnose.ResumesRun:               "This runs the remaining steps of the run's plan.",
 	diagnose.ResumesElsewhere:         "The run journal is not on this machine. Run the command on the machine where the run was started.",

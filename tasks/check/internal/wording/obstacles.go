@@ -47,7 +47,7 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 		return say(h.OnlyMask, h.OnlyMaskFix+".")
 	case diagnose.DiskUnmounted:
 		return say(fmt.Sprintf("%s is not mounted, although %s lists it", h.Unmounted.Dir, h.Unmounted.At),
-			"The member's real data may be on that disk: stop etcd on the host, and mount the disk. If the disk is permanently lost, remove that entry.")
+			"The member's "+when(h.Unconfigured, "binary or ")+"real data may be on that disk: stop etcd on the host, and mount the disk. If the disk is permanently lost, remove that entry.")
 	case diagnose.NoInodes:
 		return say("its data disk has no free inodes", "Remove files that do not belong to etcd from that disk.", w.onHost(h.Name, "df", "-i"))
 	case diagnose.DiskReadOnly:
