@@ -100,11 +100,13 @@ type Cluster struct {
 	// PeerURLs holds those of every host of the inventory, member or not, by the
 	// host's name. A member of the running cluster is found on its host by them.
 	// Nil means those of Program.Hosts.
-	PeerURLs    map[string][]string
-	RemoveRoots []string // the only directories below which a task may remove
-	TLS         TLS
-	Auth        Auth
-	Backups     []BackupPlace // in the order of the inventory
+	PeerURLs     map[string][]string
+	RemoveRoots  []string // the only directories below which a task may remove
+	TLS          TLS
+	Auth         Auth
+	Backups      []BackupPlace // in the order of the inventory
+	Install      *Install      // nil unless etcd may be installed on its hosts
+	Certificates *Certificates // nil if the inventory names no source of them
 	// ReadFrom names the host from which a value was read that the inventory does not
 	// state, by the name of the inventory's argument, such as "data_dir".
 	ReadFrom map[string]string

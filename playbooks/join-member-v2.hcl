@@ -56,6 +56,7 @@ phase "survey" {
     error_message = "${var.new.name} has data of an earlier member in ${cluster.on[var.new.name].data_dir}. To move it aside, use --var set_old_data_aside=true."
   }
 
+  include "prepare/none" {}
   include "join/certificates" {}
 
   # A reboot of the host must not start etcd with its old configuration.

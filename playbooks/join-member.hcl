@@ -92,6 +92,8 @@ phase "join" {
     timeout = var.health_timeout
   }
 
+  include "join/at-boot" {}
+
   task "etcd_member_promote" "promote" {
     when      = var.as_learner
     endpoints = local.endpoints

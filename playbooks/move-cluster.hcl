@@ -106,7 +106,9 @@ locals {
   ]
   occupied = [for h in local.move.joining : h.name if task.new_data[h.name].exists]
   unfit = concat(
-    flatten([for name, s in task.host_settings : [for p in s.problems : "On ${name}, ${p}"]]),
+    flatten([
+      for name, s in task.host_settings : [for p in s.problems : "On ${name}, ${p}"] if !contains(local.lacking_etcd, name)
+    ]),
     [for name, why in local.wrong_releases : "${name} has ${why}" if why != ""],
   )
   wrong_releases = {
@@ -115,6 +117,7 @@ locals {
   }
   bad_certificates = flatten([
     for h in local.move.joining : [for p in task.new_certificates[h.name].problems : "${h.name}: ${p}"]
+    if !contains(local.lacking_certificates, h.name)
   ])
 }
 
@@ -193,6 +196,8 @@ phase "survey" {
     error_message = "${cluster.data_dir} has etcd data on ${join(", ", local.occupied)}. If it belongs to earlier members, move it aside with --var set_old_data_aside=true."
   }
 
+  include "move-cluster/needs" {}
+
   # join-member checks its host too, but only after the one before it has joined.
   task "etcd_settings" "host_settings" {
     on_all    = concat(var.to, local.move.reached)
@@ -216,7 +221,7 @@ phase "survey" {
 
   task "assert" "certificates_join" {
     condition     = length(local.bad_certificates) == 0
-    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates."
+    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates. With a certificates block in the inventory, missing ones are installed for you."
   }
 
   # For the plan, which shows them.
@@ -224,6 +229,9 @@ phase "survey" {
     when  = length(local.move.leaving) > length(local.down)
     hosts = [for m in local.move.leaving : m.host if contains(local.serving, m.id)]
   }
+
+  # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
+  include "prepare/hosts" {}
 }
 
 phase "tidy" {
@@ -287,7 +295,7 @@ phase "grow" {
     }
   }
 
-  # join-member assumes that etcd already starts at boot on a host that the inventory lists as a member.
+  # join-member leaves the unit disabled on a listed host that had the settings of a member before.
   task "systemd_unit" "enable_listed" {
     on_each = local.move.joining
     when    = contains(cluster.members[*].name, target.name)

@@ -21,6 +21,8 @@ locals {
   logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
   clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that authenticate with a password must be restarted afterwards." : ""
 
+  version_to_install = task.host_needs.version
+
   named_survivor  = var.survivor == null ? "" : var.survivor.name
   lacks_revisions = "the database lacks revisions, so salvage it with restore-v3, or name it as survivor to keep what is left"
 
@@ -46,6 +48,7 @@ phase "evidence" {
   }
 
   include "data-parent" {}
+  include "recovery/needs" {}
   task "etcd_settings" "settings" { moves_log = true }
   include "recovery/settings-fit" {}
   include "recovery/certificates" {}
@@ -64,6 +67,9 @@ phase "choose" {
   task "confirm" "stop" {
     message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?${local.clients}"
   }
+
+  # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
+  include "prepare/hosts" {}
 
   task "systemd_unit" "halt" {
     state               = "masked"
@@ -133,6 +139,7 @@ phase "restore" {
       quarantine             = var.quarantine
       revision_bump          = var.revision_bump
       keep_revision          = var.keep_revision
+      prepare_hosts          = false
       form_timeout           = var.form_timeout
     }
   }

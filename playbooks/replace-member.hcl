@@ -55,6 +55,9 @@ phase "survey" {
   task "etcd_members" "before" { endpoints = local.endpoints }
   task "etcd_health" "before_health" { endpoints = local.endpoints }
   include "replace-member/checks" {}
+
+  # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
+  include "prepare/hosts" {}
 }
 
 phase "remove" {
@@ -131,6 +134,8 @@ phase "join" {
     state   = "started"
     timeout = var.health_timeout
   }
+
+  include "join/at-boot" {}
 
   task "etcd_member_promote" "promote" {
     when      = var.as_learner

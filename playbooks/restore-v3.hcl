@@ -66,6 +66,9 @@ phase "prepare" {
   description = "Restore the snapshot next to the data directories, while the old cluster is unchanged."
   on_all      = local.restored
 
+  # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
+  include "prepare/hosts" {}
+
   # 3. etcdctl snapshot save
   task "etcd_snapshot_save" "save" {
     when     = local.saves
@@ -91,7 +94,7 @@ phase "prepare" {
     when            = local.tests
     on              = local.restored[0]
     path            = local.file
-    server_version  = local.server
+    server_version  = local.next_server
     skip_hash_check = local.unhashed
   }
 
@@ -108,7 +111,7 @@ phase "prepare" {
     revision_bump         = local.bump
     mark_compacted        = local.bump > 0
     last_revision         = local.raises && !task.before.quorum ? local.left.highest : null # or it changes after the plan
-    server_version        = local.server
+    server_version        = local.next_server
     skip_hash_check       = local.unhashed
     timeout               = "2h"
   }
@@ -202,6 +205,7 @@ phase "start" {
 
   # Unmasks the unit, and writes the site's own drop-in or environment file if it has one.
   include "restore-v3/before-start" {}
+  include "restore-v3/at-boot" {}
 
   # 8. systemctl start. A member is ready only once there is a quorum, so this does not wait for any of them.
   task "systemd_unit" "launch" {

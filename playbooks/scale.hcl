@@ -16,7 +16,7 @@ headline {
 
 variable "new" {
   type        = list(host)
-  description = "The hosts to add as members, in this order. They must be in the inventory and have etcd installed."
+  description = "The hosts to add as members, in this order. They must be in the inventory, and have etcd unless the inventory has an install block."
 
   validation {
     condition     = length(var.new) > 0
@@ -40,6 +40,9 @@ phase "survey" {
   task "etcd_members" "before" {}
   task "etcd_health" "before_health" {}
   include "scale/checks" {}
+
+  # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
+  include "prepare/hosts" {}
 }
 
 phase "grow" {

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -85,6 +86,9 @@ var (
 		"settings":  cty.Map(cty.Map(cty.String)),
 		"backups":   cty.List(BackupPlaceType),
 		"on":        cty.Map(setupType),
+
+		"install":      cty.Object(map[string]cty.Type{"allowed": cty.Bool, "version": cty.String}),
+		"certificates": cty.Object(map[string]cty.Type{"ca_file": cty.String, "signs": cty.Bool, "names": cty.List(cty.String)}),
 	})
 
 	// RunType is the type of the name run.
@@ -214,7 +218,23 @@ func ClusterValue(c engine.Cluster, hosts []engine.HostSpec) cty.Value {
 		"settings":  settingsValue(hosts),
 		"backups":   backupsValue(c.Backups),
 		"on":        setupsValue(c, hosts),
+
+		"install":      installValue(c.Install),
+		"certificates": certificatesValue(c.Certificates),
 	})
+}
+
+func installValue(i *engine.Install) cty.Value {
+	version := cmp.Or(i, &engine.Install{}).Version
+	return cty.ObjectVal(map[string]cty.Value{"allowed": cty.BoolVal(i != nil), "version": cty.StringVal(version)})
+}
+
+// certificatesValue leaves out the key and the command, which only certificate_stage needs.
+func certificatesValue(c *engine.Certificates) cty.Value {
+	if c == nil {
+		return cty.ObjectVal(map[string]cty.Value{"ca_file": cty.NullVal(cty.String), "signs": cty.False, "names": stringList(nil)})
+	}
+	return cty.ObjectVal(map[string]cty.Value{"ca_file": cty.StringVal(c.CAFile), "signs": cty.BoolVal(c.Directory == ""), "names": stringList(c.Names)})
 }
 
 // setupsValue returns the unit, user and folders of each host, also of localhost.

@@ -35,12 +35,12 @@ func clusterFields() []field {
 		{name: "id", ty: cty.String, check: checkClusterID, def: "any", doc: "The cluster ID, in hex. If it is set, etcdplay refuses to work on a cluster with another ID."},
 		{name: "token", ty: cty.String, check: checkToken, def: "read from the members; else etcd-cluster", doc: "The initial cluster token."},
 		{name: "api", ty: cty.Number, def: "3", doc: "2 if the credentials are those of the v2 API, else 3. All playbooks work with both, and etcdplay finds v2 keys by itself."},
-		{name: "scheme", ty: cty.String, enum: []string{"http", "https"}, def: "read from the members; https if the cluster has a block tls or server_tls; else http", doc: "The scheme of the URLs that etcdplay derives from the addresses of the hosts. URLs in the inventory have their own."},
-		{name: "layout", ty: cty.String, enum: []string{"etcd-member", "debian", "other"}, def: "read from the members; else etcd-member", doc: "Where the settings of the members are: etcd-member for a drop-in, as on Container Linux; debian for an environment file, as in the Debian package; other for any other place, such as the unit itself or a configuration file."},
+		{name: "scheme", ty: cty.String, enum: []string{"http", "https"}, def: "read from the members; https if the cluster has a block tls, server_tls or certificates; else http", doc: "The scheme of the URLs that etcdplay derives from the addresses of the hosts. URLs in the inventory have their own."},
+		{name: "layout", ty: cty.String, enum: []string{"etcd-member", "debian", "other"}, def: "read from the members; else etcd-member, with an install block debian", doc: "Where the settings of the members are: etcd-member for a drop-in, as on Container Linux; debian for an environment file, as in the Debian package; other for any other place, such as the unit itself or a configuration file."},
 		{name: "unit", ty: cty.String, kind: engine.UnitName, check: checkService, def: "the unit that runs etcd on the hosts; else etcd-member.service, with other layouts etcd.service", doc: "The systemd service that runs a member, or etcd.static-pod under kubeadm."},
 		{name: "dropin", ty: cty.String, kind: engine.FileName, check: checkDropin, def: "read from the members; else 20-clct-etcd-member.conf", doc: "The name of the drop-in that contains the configuration of a member."},
 		{name: "env_file", ty: cty.String, kind: engine.AbsPath, def: "read from the members; else /etc/default/etcd", doc: "With layout debian, the environment file that contains the configuration of a member. The service must read it (EnvironmentFile=)."},
-		{name: "data_dir", ty: cty.String, kind: engine.AbsPath, def: "read from the members; else /var/lib/etcd, with layout debian /var/lib/etcd/default", doc: "The data directory of a member, as a path on its host."},
+		{name: "data_dir", ty: cty.String, kind: engine.AbsPath, def: "read from the members; else /var/lib/etcd, with layout debian and no install block /var/lib/etcd/default", doc: "The data directory of a member, as a path on its host."},
 		{name: "user", ty: cty.String, check: checkUser, def: "read from the hosts; else etcd", doc: "The owner of the data directory."},
 		{name: "group", ty: cty.String, check: checkUser, def: "read from the hosts; else etcd", doc: "The group of the data directory."},
 		{name: "endpoints", ty: cty.List(cty.String), def: "the client URLs of the members", doc: "The URLs that etcdplay connects to."},
@@ -57,7 +57,7 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 	if !ok {
 		return
 	}
-	o := r.readBlock(b, place, clusterFields(), "tls", "auth", "server_tls")
+	o := r.readBlock(b, place, clusterFields(), "tls", "auth", "server_tls", "install", "certificates")
 	c := &cluster{block: o, settings: r.readSettings(o), labels: r.readLabels(o), stated: engine.Cluster{
 		Name:        name,
 		ID:          o.stringOr("id", ""),
@@ -75,7 +75,8 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		Endpoints:   o.stringList("endpoints"),
 		RemoveRoots: o.stringList("remove_roots"),
 	}}
-	if c.stated.Scheme == "" && (findBlock(o.Body, "tls") != nil || findBlock(o.Body, "server_tls") != nil) {
+	has := func(block string) bool { return findBlock(o.Body, block) != nil }
+	if c.stated.Scheme == "" && (has("tls") || has("server_tls") || has("certificates")) {
 		c.stated.Scheme = "https"
 	}
 	r.clusters = append(r.clusters, c)
@@ -92,12 +93,19 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 			r.readTLS(in, place, c)
 		case "auth":
 			r.readAuth(in, place, c)
+		case "install":
+			c.stated.Install = r.readInstall(in, place)
+		case "certificates":
+			c.stated.Certificates = r.readCertificates(in, place)
 		case "server_tls":
 			c.serverTLS = r.readServerTLS(in, place)
 			if c.serverTLS != nil && c.stated.Scheme != "https" {
 				r.add(diag.BadTLS, "TLS without https", headerRangeOf(in), place, `The scheme of this cluster is http, so its members do not use certificates. Write scheme = "https", or remove the block.`)
 			}
 		}
+	}
+	if !has("tls") {
+		c.stated.TLS = defaultClientTLS(c.stated)
 	}
 	c.spec = withDefaults(c.stated)
 	r.checkDataDir(o)
@@ -107,12 +115,15 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 // withDefaults returns the cluster with defaults for what is missing. Unit and data
 // directory are those of the layout; the token is etcd's own default.
 func withDefaults(c engine.Cluster) engine.Cluster {
+	if c.Install != nil { // the unit that is installed reads an environment file
+		c.Layout = cmp.Or(c.Layout, "debian")
+	}
 	c.Layout = cmp.Or(c.Layout, "etcd-member")
 	unit, dataDir := "etcd-member.service", "/var/lib/etcd"
-	switch c.Layout {
-	case "debian":
+	switch {
+	case c.Layout == "debian" && c.Install == nil:
 		unit, dataDir = "etcd.service", "/var/lib/etcd/default"
-	case "other":
+	case c.Layout != "etcd-member":
 		unit = "etcd.service"
 	}
 	c.Unit = cmp.Or(c.Unit, unit)

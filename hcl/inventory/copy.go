@@ -34,6 +34,8 @@ func (inv *Inventory) Copy(cluster string) Copy {
 	c := inv.clusters[cluster]
 	out := Copy{Cluster: c.stated, Groups: inv.Groups, Notices: slices.Clone(inv.Notices), serverTLS: c.serverTLS}
 	out.Cluster.Scheme = c.spec.Scheme
+	out.Cluster.Install = nil
+	out.Cluster.Certificates = nil // the CA key stays on this machine
 	out.Cluster.Backups = slices.Clone(c.spec.Backups)
 	for i, p := range out.Cluster.Backups {
 		if p.S3 != nil {

@@ -220,6 +220,9 @@ func (h *host) resolve(c *cluster) engine.HostSpec {
 		fillMember(&s.Member, c.model.memberFor(s))
 	}
 	fillMember(&s.Member, defaultMember(s, c.spec))
+	if c.model == nil {
+		s.Member.ServerTLS = cmp.Or(s.Member.ServerTLS, defaultServerTLS(c.spec))
+	}
 	return s
 }
 

@@ -127,7 +127,7 @@ func notInInventory(word string) string {
 		return fmt.Sprintf("An inventory cannot have a %s. Write it in a playbook.", word)
 	case "member":
 		return "Write the member block inside of a host block."
-	case "tls", "auth", "server_tls":
+	case "tls", "auth", "server_tls", "install", "certificates":
 		return fmt.Sprintf("Write the %s block inside of a cluster block.", word)
 	}
 	return fmt.Sprintf("An inventory has no block %q.%s", word, diag.DidYouMean(word, blockTypes()))

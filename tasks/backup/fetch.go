@@ -52,6 +52,7 @@ type fetchResults struct {
 	Revision int64  `play:"revision" doc:"The last revision in the snapshot."`
 	Taken    string `play:"taken" doc:"When the snapshot was taken, in UTC, such as 2026-12-24T02:15:00Z. With at, it is when the last revision was recorded."`
 
+	Version    string `play:"version" doc:"The version of the etcd that the backup was taken of, such as 3.6.16; empty if its record does not say."`
 	TestedWith string `play:"tested_with" doc:"The minor version of the etcd that the backup's record shows a test restore of this snapshot with, such as 3.6; empty if it shows none, and with at."`
 
 	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version. With at, also that a time is uncertain, that the keys do not have the recorded hash, or that another history was passed over."`
@@ -260,7 +261,7 @@ func (f fetched) asSnapshot() Backup {
 func reportFetch(_ fetchArgs, f fetched) fetchResults {
 	b := f.asSnapshot()
 	return fetchResults{
-		Path: f.Path, Place: b.Place, Name: b.Name, SHA256: b.Snapshot.SHA256, Revision: b.Revision,
+		Path: f.Path, Place: b.Place, Name: b.Name, SHA256: b.Snapshot.SHA256, Revision: b.Revision, Version: b.Server,
 		Taken: b.Taken.UTC().Format(time.RFC3339), Doubts: append([]string{}, f.Doubts...), TestedWith: f.findTestedRelease(),
 	}
 }

@@ -40,6 +40,7 @@ type HostArgs struct {
 	Needs   []string `play:"needs,abspath,nosecret" default:"none" doc:"Files that have to exist on the host."`
 	Unit    *string  `play:"unit,unit,nosecret" default:"cluster.unit" doc:"The unit of the member."`
 	DataDir *string  `play:"data_dir,abspath,nosecret" default:"cluster.data_dir" doc:"The member's data directory."`
+	Gets    *string  `play:"gets,nosecret" default:"none" doc:"The version of etcd that a later task installs. The host then need not have the unit or the binary yet."`
 	Etcd    *string  `play:"etcd,abspath,nosecret" default:"the one that the unit runs" doc:"The etcd binary on the host, which is run to get its version. By default, the version is the unit's ETCD_IMAGE_TAG, or that of the etcd binary that the unit starts, directly or with a wrapper."`
 }
 
@@ -66,15 +67,19 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 		return s, err
 	}
 	u := h.Unit
+	lacksUnit := h.NoUnit || u.LoadState == "not-found"
 	switch {
-	case h.NoUnit || u.LoadState == "not-found":
+	case lacksUnit && a.Gets != nil:
+	case lacksUnit:
 		s.addObstacle("there is no unit %s; install etcd first, or correct the unit's name in the inventory", c.Unit)
 	case u.LoadState != "loaded":
 		s.addObstacle("the unit %s is %s", c.Unit, u.LoadState)
 	case !h.IsStopped():
 		s.addObstacle("%s is %s", c.Unit, u.ActiveState)
 	}
-	if u.LoadState == "loaded" {
+	if a.Gets != nil {
+		s.Version = *a.Gets
+	} else if u.LoadState == "loaded" {
 		s.readVersion(ctx, l.Host, h, a)
 		if u.UnitFileState == "disabled" {
 			s.Notes = append(s.Notes, c.Unit+" is disabled, so it will not start at the next boot")

@@ -24,7 +24,7 @@ func stageType() *engine.Type {
 	return engine.Define(engine.Spec[stageArgs, stageState, stageResults]{
 		Name: "certificate_stage",
 		Doc: "Puts new certificates and keys beside those of a host, as FILE.etcdplay-new; certificate_switch activates them. " +
-			"They come from one of certificates, sign_command and ca_key_file; under kubeadm, without these, from kubeadm. " +
+			"They come from one of certificates, sign_command and ca_key_file; without these, from the inventory's certificates block, or from kubeadm. " +
 			"Except with certificates, the key is created on the host and stays there. Subject, names and key usages are those of the old certificate. " +
 			"A plan checks the files or the CA, and signs nothing. Each signed certificate is checked before it is written.",
 		Example: `task "certificate_files" "found" {
@@ -129,7 +129,25 @@ type staging struct {
 	warnings             engine.Diagnostics
 }
 
+// withSourceOf returns the arguments with the inventory's source, unless they name a source or a CA themselves.
+func (a stageArgs) withSourceOf(c engine.Cluster) stageArgs {
+	isNamed := slices.ContainsFunc([]*string{a.Certificates, a.SignCommand, a.CAKeyFile, a.CAFile}, func(s *string) bool { return ptr.Or(s, "") != "" })
+	from := c.Certificates
+	if isNamed || from == nil {
+		return a
+	}
+	a.CAFile = &from.CAFile
+	a.CAKeyFile = &from.CAKeyFile
+	a.SignCommand = &from.SignCommand
+	a.Certificates = &from.Directory
+	if a.ValidFor == nil && from.ValidFor != "" {
+		a.ValidFor = &from.ValidFor
+	}
+	return a
+}
+
 func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, err error) {
+	a = a.withSourceOf(l.Cluster)
 	s = &staging{cluster: l.Cluster.Name, host: l.Host.Name(), validFor: ptr.Duration(a.ValidFor, 0), allowChanges: a.AllowChanges}
 	if file := ptr.Or(a.CAFile, ""); file != "" {
 		if s.authorities, err = pki.ReadChain("ca_file", file); err != nil {

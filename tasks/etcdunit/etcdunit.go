@@ -12,9 +12,11 @@ package etcdunit
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
@@ -71,6 +73,10 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 	files, err := unitfiles.Read(ctx, r, u, append(more, &program)...)
 	if err != nil {
 		return s, err
+	}
+	if errors.Is(program.Err, engine.ErrPresent) && proc.HasEtcdName(program.Path) { // a plan installs it
+		program.Info = conn.Info{Path: program.Path, Mode: 0o755, Size: script.MinBinarySize}
+		program.Err = nil
 	}
 	unit := cmdline.Process{Argv: cmdline.ExpandVariables(argv, files.Env), Env: files.Env}
 	s, err = startOf(ctx, r, unit, program, files, false)

@@ -14,8 +14,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 

@@ -1,5 +1,6 @@
 // Package program has the task type etcd_program, which installs another version of etcd on a
-// host, and the types that undo that or make it final. It knows where releases come from, how
+// host, and the types that undo that or make it final. etcd_needs and etcd_install give a bare host its first etcd.
+// It knows where releases come from, how
 // a program takes the place of another one, and how apt and dnf install one. It must not know
 // the settings of etcd, nor restart it. Begin reading at Program.
 package program
@@ -21,7 +22,9 @@ import (
 )
 
 // Types lists the task types of this package.
-func Types() []*engine.Type { return []*engine.Type{Program(), Send(), Undo(), Done()} }
+func Types() []*engine.Type {
+	return []*engine.Type{Program(), Send(), Undo(), Done(), needsType(), prepareType()}
+}
 
 // Program installs another version of etcd.
 func Program() *engine.Type {

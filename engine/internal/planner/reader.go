@@ -219,7 +219,11 @@ func (r planReader) Dial(ctx context.Context, addr string) (net.Conn, error) {
 func (r planReader) Unit(ctx context.Context, name string) (conn.Unit, error) {
 	u, err := r.Reader.Unit(ctx, name)
 	if errors.Is(err, conn.ErrNoUnit) || (err == nil && u.LoadState == "not-found") {
-		if r.createsUnit(name) {
+		switch {
+		case r.createsUnit(name) && r.host.Program != "": // the plan installs etcd, and goes on to configure it
+			u = conn.Unit{Name: name, LoadState: "loaded", ActiveState: "inactive", SubState: "dead", UnitFileState: "disabled"}
+			err = nil
+		case r.createsUnit(name):
 			return u, engine.ErrImagined
 		}
 	}

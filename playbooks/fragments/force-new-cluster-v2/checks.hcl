@@ -41,6 +41,7 @@ task "assert" "quorum_is_lost" {
 }
 
 task "etcd_settings" "settings" { on_all = local.reachable }
+include "prepare/none" {}
 include "recovery/settings-fit" {}
 
 # An environment variable forces the new cluster, and a configuration file overrides it.

@@ -40,4 +40,5 @@ task "assert" "no_less_secure" {
   error_message = local.less_secure
 }
 
+include "prepare/none" {}
 include "join/certificates" {}

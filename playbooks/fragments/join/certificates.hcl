@@ -1,11 +1,12 @@
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.
-# Uses local.target, and the URLs in local.peers.
+# Uses local.target, the URLs in local.peers, and local.lacking_certificates.
 task "etcd_certificates" "certificates" {
+  when   = length(local.lacking_certificates) == 0
   member = local.target.member
   peers  = local.peers
 
   postcondition {
     condition     = self.ok
-    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. Install new ones with the playbook first-certificates."
+    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. Install new ones with the playbook first-certificates. With a certificates block in the inventory, missing ones are installed for you."
   }
 }

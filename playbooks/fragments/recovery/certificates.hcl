@@ -2,7 +2,7 @@ locals { bad_certificates = flatten([for name, r in task.certificates : [for p i
 
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
 task "etcd_certificates" "certificates" {
-  on_all    = local.hosts
+  on_all    = [for h in local.hosts : h if !contains(local.lacking_certificates, h.name)]
   member    = target.member
   alone     = length(local.hosts) == 1
   valid_for = "1h"

@@ -58,6 +58,16 @@ task "assert" "no_foreign_data" {
   error_message = "${local.target.name} has data of another member in ${cluster.on[local.target.name].data_dir}. To move it aside, use --var set_old_data_aside=true."
 }
 
+locals {
+  preparing = {
+    hosts   = [local.target]
+    like    = length(local.others) > 0 ? local.others[*].name : [var.failed.name]
+    running = local.other_versions
+  }
+  version_to_install = task.host_needs.version
+}
+
+include "prepare/needs" {}
 include "join/settings" {}
 
 task "assert" "settings_count" {
@@ -68,7 +78,7 @@ task "assert" "settings_count" {
 
 task "assert" "settings_fit" {
   locked        = true
-  condition     = length(task.settings.problems) == 0
+  condition     = length(task.settings.problems) == 0 || length(local.lacking_etcd) > 0
   error_message = "On ${local.target.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you replace the member."
 }
 

@@ -17,6 +17,11 @@ locals {
 
   # The version that the snapshot must be compatible with: the one that the hosts will start, whatever runs now.
   server = task.installed.lowest == "" ? null : task.installed.lowest
+
+  # If no host has etcd yet, the backup shows which version the cluster had.
+  version_to_install = concat(compact([local.server, task.fetch.version]), [cluster.install.version])[0]
+  installs_version   = length(local.lacking_etcd) > 0 ? local.version_to_install != "" : false
+  next_server        = local.installs_version ? local.version_to_install : local.server
 }
 
 include "recovery/hosts-answer" {}
@@ -38,11 +43,14 @@ task "assert" "hosts_of_members" {
   error_message = "hosts must list hosts of the inventory's members that are not lost, each once. It lists: ${join(", ", local.hosts[*].name)}."
 }
 
+include "recovery/needs" {}
 task "etcd_settings" "settings" { moves_log = true }
 include "recovery/settings-fit" {}
 
 task "assert" "can_run_etcd" {
-  condition     = length(local.configured) > 0 || alltrue([for h in local.hosts : task.settings[h.name].program != ""])
+  condition = length(local.configured) > 0 || alltrue([
+    for h in local.hosts : task.settings[h.name].program != "" || contains(local.lacking_etcd, h.name)
+  ])
   error_message = "These hosts have no unit ${cluster.unit} that runs etcd: ${join(", ", [for h in local.hosts : h.name if task.settings[h.name].program == ""])}. Install etcd there, or correct the unit in the inventory. Then run this again: new hosts get all other settings from the inventory."
 }
 

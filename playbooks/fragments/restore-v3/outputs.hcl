@@ -57,5 +57,5 @@ output "inventory_members" { value = local.hosts[*].name }
 
 locals {
   # A cluster whose members stay down after a reboot would be lost again.
-  not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot]
+  not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot && !contains(local.to_enable, h.name)]
 }

@@ -88,7 +88,7 @@ task "etcd_snapshot_status" "offered_here" {
   when            = !local.saves && local.snapshot_host == null
   on              = localhost
   path            = coalesce(local.snapshot, local.file)
-  server_version  = local.server
+  server_version  = local.next_server
   skip_hash_check = var.snapshot_from_data_dir
 }
 
@@ -96,7 +96,7 @@ task "etcd_snapshot_status" "offered_there" {
   when            = !local.saves && local.snapshot_host != null
   on              = coalesce(local.snapshot_host, localhost)
   path            = coalesce(local.snapshot, local.file)
-  server_version  = local.server
+  server_version  = local.next_server
   skip_hash_check = var.snapshot_from_data_dir
 }
 

@@ -5,7 +5,9 @@ variable "allow_two" {
 }
 
 locals {
-  unfit            = flatten([for name, s in task.settings : [for p in s.problems : "On ${name}, ${p}"]])
+  unfit = flatten([
+    for name, s in task.settings : [for p in s.problems : "On ${name}, ${p}"] if !contains(local.lacking_etcd, name)
+  ])
   bad_certificates = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
   less_secure      = etcd::why_less_secure(var.new, task.before.members, host)
   wrong_releases = {
@@ -67,6 +69,17 @@ task "assert" "no_old_data" {
   error_message = "${cluster.data_dir} has etcd data on ${join(", ", [for name, r in task.old_data : name if r.exists])}. If it belongs to earlier members, move it aside with --var set_old_data_aside=true."
 }
 
+locals {
+  preparing = {
+    hosts   = var.new
+    like    = cluster.members[*].name
+    running = task.before_health.members[*].version
+  }
+  version_to_install = task.host_needs.version
+}
+
+include "prepare/needs" {}
+
 # join-member checks this too, but for each host only after the one before it has joined.
 include "join/settings" {}
 
@@ -85,11 +98,12 @@ include "join/no-less-secure" {}
 
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.
 task "etcd_certificates" "certificates" {
-  member = target.member
-  peers  = flatten(task.before.members[*].peer_urls)
+  on_each = [for h in var.new : h if !contains(local.lacking_certificates, h.name)]
+  member  = target.member
+  peers   = flatten(task.before.members[*].peer_urls)
 }
 
 task "assert" "certificates_fit" {
   condition     = alltrue([for name, r in task.certificates : r.ok])
-  error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates."
+  error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates. With a certificates block in the inventory, missing ones are installed for you."
 }

@@ -67,6 +67,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 		{name: "promote-member", summary: "make a learner a voter", Example: `etcdplay run promote-member --var member=etcd-4`},
 		{name: "provision-member", summary: "add a machine that does not exist yet", Example: `etcdplay run provision-member --var new=etcd-4 --var directory=/srv/provision`},
 		{name: "bootstrap", summary: "create a new cluster", Example: `etcdplay run bootstrap`},
+		{name: "prepare-host", summary: "install etcd and certificates ahead of time", Example: `etcdplay run prepare-host --var hosts=etcd-4`},
 		{name: "clear-package", summary: "remove the cluster that an etcd package creates", Example: `etcdplay run clear-package --var hosts=etcd-4`},
 	}},
 	{"Emergencies", []job{

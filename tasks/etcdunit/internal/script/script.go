@@ -28,8 +28,8 @@ const (
 	// maxScriptSize is the largest size of a script in bytes. A larger file is a binary:
 	// etcd is a thousand times larger.
 	maxScriptSize = 64 << 10
-	// minBinarySize is a size in bytes that every etcd has, and no start script.
-	minBinarySize = 4 << 20
+	// MinBinarySize is a size in bytes that every etcd has, and no start script.
+	MinBinarySize = 4 << 20
 	// maxScripts is how many scripts may start each other in turn.
 	maxScripts = 5
 	// scriptTimeout and maxCommands limit one script, which may wait for something in a loop.
@@ -182,7 +182,7 @@ func (t *follower) readScript(ctx context.Context, p cmdline.Process, info conn.
 	if info.Err != nil {
 		return "", "", nil, info.Err
 	}
-	if info.Info.Mode.IsRegular() && info.Info.Size >= minBinarySize {
+	if info.Info.Mode.IsRegular() && info.Info.Size >= MinBinarySize {
 		t.Binaries = append(t.Binaries, file)
 	}
 	if !info.Info.Mode.IsRegular() || info.Info.Size > maxScriptSize {

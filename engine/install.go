@@ -1,0 +1,17 @@
+package engine
+
+// Install is the inventory's permission to install etcd on a host that lacks it. Empty fields have their defaults.
+type Install struct {
+	Version        string // for a cluster whose version nothing else shows
+	Source, SHA256 string // as for the task type etcd_program
+}
+
+// Certificates is where the members' certificates come from. Its paths are on the operator's machine, and only one of
+// CAKeyFile, SignCommand and Directory is set.
+type Certificates struct {
+	CAFile, CAKeyFile, SignCommand, Directory string
+
+	ValidFor       string
+	Names          []string
+	ClientCertAuth bool // for members that have no settings yet
+}

@@ -1,0 +1,124 @@
+package inventory
+
+import (
+	"strings"
+	"time"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/hcl/diag"
+)
+
+func installFields() []field {
+	return []field{
+		{name: "version", ty: cty.String, check: checkVersion, def: "none", doc: "The version of etcd for a new cluster, such as 3.6.16. A host that joins gets the version of the members, and a restore that of the backup."},
+		{name: "source", ty: cty.String, check: checkSource, def: "the release archives of the etcd project", doc: "The URL, or the path on this machine, of a binary or a release archive. {version} and {arch} are replaced."},
+		{name: "sha256", ty: cty.String, check: checkSource, def: "SHA256SUMS beside the source", doc: "The SHA-256 of the source, or the path or URL of a file SHA256SUMS."},
+	}
+}
+
+func certificatesFields() []field {
+	return []field{
+		{name: "ca_file", ty: cty.String, required: true, check: checkFileName, doc: "The CA certificate, on this machine."},
+		{name: "ca_key_file", ty: cty.String, check: checkFileName, def: "none", doc: "The private key of the CA, on this machine. etcdplay signs with it here, and sends it to no host."},
+		{name: "sign_command", ty: cty.String, def: "none", doc: "Instead of ca_key_file: a command on this machine that gets a CSR on stdin, and prints the certificate."},
+		{name: "directory", ty: cty.String, check: checkFileName, def: "none", doc: "Instead of ca_key_file: a directory on this machine with signed certificates and their keys, as HOST/NAME."},
+		{name: "valid_for", ty: cty.String, check: checkValidity, def: "a year", doc: "How long signed certificates are valid, such as 8760h."},
+		{name: "names", ty: cty.List(cty.String), def: "none", doc: "Additional names and addresses for a host's first certificates, such as that of a load balancer."},
+		{name: "client_cert_auth", ty: cty.Bool, def: "false", doc: "Whether a new cluster requires each client to present a certificate from the CA. A server_tls block takes precedence."},
+	}
+}
+
+var (
+	versionForm = lazyregexp.New(`^\d+\.\d+\.\d+(-[0-9A-Za-z.]+)?$`)
+	sumForm     = lazyregexp.New(`^[0-9a-fA-F]{64}$`)
+)
+
+func checkVersion(s string) string {
+	if versionForm.MatchString(s) {
+		return ""
+	}
+	return quoted(s) + " is not a version of etcd. Write all three numbers, such as 3.6.16."
+}
+
+func checkSource(s string) string {
+	if rest := strings.NewReplacer("{version}", "", "{arch}", "").Replace(s); s == "" || strings.ContainsAny(rest, "{}") {
+		return quoted(s) + " is not a path or a URL. Only {version} and {arch} are replaced."
+	}
+	return ""
+}
+
+// checkFileName does not quote the value, which may be a key.
+func checkFileName(s string) string {
+	if strings.Contains(s, "-----BEGIN") {
+		return "an inventory holds no certificate and no key. Save it in a file, and write the path of that file."
+	}
+	return checkLocalPath(s)
+}
+
+func checkValidity(s string) string {
+	if d, err := time.ParseDuration(s); err != nil || d < 2*time.Hour {
+		return quoted(s) + " is not a duration of two hours or more. A year is 8760h."
+	}
+	return ""
+}
+
+func (r *reader) readInstall(b *hclsyntax.Block, place diag.Place) *engine.Install {
+	o := r.readBlock(b, place, installFields())
+	locate := func(name string) string {
+		if text := o.stringOr(name, ""); strings.Contains(text, "://") || sumForm.MatchString(text) {
+			return text
+		}
+		return r.localPath(o, name)
+	}
+	return &engine.Install{Version: o.stringOr("version", ""), Source: locate("source"), SHA256: locate("sha256")}
+}
+
+func (r *reader) readCertificates(b *hclsyntax.Block, place diag.Place) *engine.Certificates {
+	o := r.readBlock(b, place, certificatesFields())
+	isWritten := func(name string) bool { return b.Body.Attributes[name] != nil }
+	if lists.Count([]string{"ca_key_file", "sign_command", "directory"}, isWritten) != 1 {
+		r.add(diag.BadTLS, "Unclear source of certificates", o.headerRange(), place, "Write exactly one of ca_key_file, sign_command and directory.")
+	}
+	required, isStated := o.values["client_cert_auth"]
+	return &engine.Certificates{
+		CAFile: r.localPath(o, "ca_file"), CAKeyFile: r.localPath(o, "ca_key_file"), Directory: r.localPath(o, "directory"),
+		SignCommand: o.stringOr("sign_command", ""), ValidFor: o.stringOr("valid_for", ""), Names: o.stringList("names"),
+		ClientCertAuth: isStated && required.True(),
+	}
+}
+
+// defaultClientTLS returns the tls block that a source of certificates implies.
+func defaultClientTLS(c engine.Cluster) engine.TLS {
+	switch {
+	case c.Certificates == nil || c.Scheme != "https":
+		return engine.TLS{}
+	case c.Certificates.ClientCertAuth:
+		return engine.TLS{OnHosts: true}
+	}
+	return engine.TLS{CAFile: c.Certificates.CAFile}
+}
+
+// defaultServerTLS returns where a member keeps its certificates if no host shows that; nil without a source of them.
+// These are the files that enable-tls chooses.
+func defaultServerTLS(c engine.Cluster) *engine.ServerTLS {
+	if c.Certificates == nil || c.Scheme != "https" {
+		return nil
+	}
+	dir := "/etc/etcd-tls/"
+	if c.Unit == "etcd-member.service" {
+		dir = "/etc/ssl/certs/etcd/"
+	}
+	t := &engine.ServerTLS{
+		CertFile: dir + "server.pem", KeyFile: dir + "server-key.pem", ClientCertAuth: c.Certificates.ClientCertAuth,
+		PeerCertFile: dir + "peer.pem", PeerKeyFile: dir + "peer-key.pem", PeerCAFile: dir + "ca.pem", PeerClientCertAuth: true,
+	}
+	if t.ClientCertAuth {
+		t.CAFile = t.PeerCAFile
+	}
+	return t
+}

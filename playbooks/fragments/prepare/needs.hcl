@@ -1,0 +1,30 @@
+# What the hosts lack, for prepare/hosts. Uses local.preparing: the hosts, the names of those that show how etcd is
+# installed, and the versions that run.
+variable "prepare_hosts" {
+  default     = true
+  description = "Install etcd and certificates on hosts that lack them, as far as the inventory's install and certificates blocks allow."
+}
+
+locals {
+  may_prepare = var.prepare_hosts && (cluster.install.allowed || cluster.certificates.ca_file != null)
+
+  # A site's extension may install etcd by its own tasks.
+  looks_for_needs = local.may_prepare || (var.prepare_hosts && !run.extended)
+
+  # The names of the hosts that prepare-host completes, and then checks itself.
+  lacking_etcd         = local.may_prepare ? task.host_needs.install : []
+  lacking_certificates = local.may_prepare ? task.host_needs.certificates : []
+}
+
+task "etcd_needs" "host_needs" {
+  when    = local.looks_for_needs
+  hosts   = local.preparing.hosts
+  like    = local.preparing.like
+  running = local.preparing.running
+}
+
+task "assert" "hosts_have_etcd" {
+  when          = local.looks_for_needs
+  condition     = task.host_needs.refusal == ""
+  error_message = task.host_needs.refusal
+}

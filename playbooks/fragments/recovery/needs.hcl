@@ -1,0 +1,9 @@
+locals {
+  preparing = {
+    hosts   = local.hosts
+    like    = local.reachable[*].name
+    running = [task.before.version]
+  }
+}
+
+include "prepare/needs" {}
