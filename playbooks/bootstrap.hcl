@@ -75,7 +75,10 @@ phase "survey" {
     error_message = "Two members have the same name or peer URL: ${local.initial_cluster}. Give each host in the inventory its own."
   }
 
+  include "bootstrap/needs" {}
+
   task "etcd_host" "hosts" {
+    gets               = contains(local.lacking_etcd, target.name) ? local.version_to_install : null
     listen_peer_urls   = target.member.listen_peer_urls
     listen_client_urls = target.member.listen_client_urls
     etcd               = var.etcd
@@ -121,23 +124,18 @@ phase "survey" {
     member   = local.members[target.name]
     settings = cluster.settings[target.name]
   }
+
+  # Installs user, binary, unit and certificates on hosts that lack them, if the inventory allows it.
+  include "bootstrap/prepare" {}
 }
 
 phase "certificates" {
   description = "Install the certificates on the hosts."
-  when        = local.installs
+  when        = local.installs && length(local.lacking_certificates) < local.size
 
   task "playbook" "first_certificates" {
     source = "first-certificates.hcl"
-    with = {
-      hosts        = [for h in cluster.members : merge(h, { member = local.members[h.name] })]
-      ca_file      = var.ca_file
-      ca_key_file  = var.ca_key_file
-      sign_command = var.sign_command
-      certificates = var.certificates
-      valid_for    = var.valid_for
-      names        = compact(concat(var.names, [var.srv_domain]))
-    }
+    with   = merge(local.signing, { hosts = [for h in cluster.members : merge(h, { member = local.members[h.name] })] })
   }
 
   task "etcd_certificates" "new_certificates" {

@@ -1,6 +1,6 @@
 task "assert" "wants_tls" {
   condition     = local.installs ? cluster.scheme == "https" : !var.client_cert_auth && var.ca_file == null
-  error_message = "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states, and one of ca_key_file, sign_command and certificates."
+  error_message = "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states, and one of ca_key_file, sign_command and certificates. With a certificates block in the inventory, write ca_file and client_cert_auth there instead."
 }
 
 task "assert" "urls_have_tls" {
@@ -18,7 +18,7 @@ task "assert" "clients_need_certificates" {
 
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
 task "etcd_certificates" "certificates" {
-  when   = !local.installs
+  when   = !local.installs && !contains(local.lacking_certificates, target.name)
   member = target.member
   peers  = flatten(cluster.members[*].member.peer_urls)
   domain = var.srv_domain
