@@ -105,7 +105,7 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		}
 	}
 	if !has("tls") {
-		c.stated.TLS = defaultClientTLS(c.stated)
+		c.stated.TLS = c.defaultClientTLS()
 	}
 	c.spec = withDefaults(c.stated)
 	r.checkDataDir(o)

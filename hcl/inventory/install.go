@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -93,14 +94,15 @@ func (r *reader) readCertificates(b *hclsyntax.Block, place diag.Place) *engine.
 }
 
 // defaultClientTLS returns the tls block that a source of certificates implies.
-func defaultClientTLS(c engine.Cluster) engine.TLS {
-	switch {
-	case c.Certificates == nil || c.Scheme != "https":
+func (c *cluster) defaultClientTLS() engine.TLS {
+	usual := defaultServerTLS(withDefaults(c.stated))
+	if usual == nil {
 		return engine.TLS{}
-	case c.Certificates.ClientCertAuth:
-		return engine.TLS{OnHosts: true}
 	}
-	return engine.TLS{CAFile: c.Certificates.CAFile}
+	if own := cmp.Or(c.serverTLS, usual); own.CAFile != "" { // the members ask clients for a certificate, and accept their own
+		return engine.TLS{OnHosts: true, Host: engine.TLSFiles{CAFile: own.CAFile, CertFile: own.CertFile, KeyFile: own.KeyFile}}
+	}
+	return engine.TLS{CAFile: c.stated.Certificates.CAFile}
 }
 
 // defaultServerTLS returns where a member keeps its certificates if no host shows that; nil without a source of them.

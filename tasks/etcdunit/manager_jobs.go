@@ -47,7 +47,7 @@ var jobs = map[Job][]string{
 	Recover:   {"recover-quorum-v3", "force-new-cluster-v2"},
 	Upgrade:   {"upgrade", "upgrade-check", "upgrade-member", "upgrade-release"},
 	Downgrade: {"downgrade"},
-	AddNode:   {"scale", "provision-member", "join-member-v2", "clear-package"},
+	AddNode:   {"scale", "provision-member", "join-member-v2", "clear-package", "prepare-host"},
 	MoveNode:  {"change-address", "change-address-member"},
 	Bootstrap: {"bootstrap"},
 

@@ -101,21 +101,27 @@ func (c containerCluster) loseData() []string {
 
 // listPoints runs a job undisturbed.
 func (c containerCluster) listPoints(args []string) []string {
-	file := filepath.Join(c.t.TempDir(), "points")
-	if out, code := c.attempt([]string{"ETCDPLAY_KILL_COUNT=" + file}, args...); code != 0 {
-		c.t.Fatalf("undisturbed run: exit code %d\n%s", code, out)
-	}
+	points := c.runForPoints(args)
 	c.awaitGreeting(1, 2, 3)
 	c.unpinID()
-	return strings.Split(strings.TrimSpace(readText(c.t, file)), "\n")
+	return points
+}
+
+// runForPoints returns the points at which a job can be killed.
+func (l *lab) runForPoints(args []string) []string {
+	file := filepath.Join(l.t.TempDir(), "points")
+	if out, code := l.attempt([]string{"ETCDPLAY_KILL_COUNT=" + file}, args...); code != 0 {
+		l.t.Fatalf("undisturbed run: exit code %d\n%s", code, out)
+	}
+	return strings.Split(strings.TrimSpace(readText(l.t, file)), "\n")
 }
 
 // killAt returns the ID of the run.
-func (c containerCluster) killAt(point int, args []string) string {
-	out, code := c.attempt([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(point)}, args...)
+func (l *lab) killAt(point int, args []string) string {
+	out, code := l.attempt([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(point)}, args...)
 	id := regexp.MustCompile(`  run (\S+)`).FindStringSubmatch(out)
 	if code != -1 || id == nil {
-		c.t.Fatalf("exit code %d, want a run that is killed\n%s", code, out)
+		l.t.Fatalf("exit code %d, want a run that is killed\n%s", code, out)
 	}
 	return id[1]
 }

@@ -104,7 +104,7 @@ var securedClusters = map[string]secured{
 // withoutCredentials are the playbooks that speak to no cluster of the inventory, and those
 // that want the ID of a member, which a test learns only from the cluster. The others call them.
 // renew-certificates, rotate-ca and undo-restore have to work with credentials that the members refuse.
-var withoutCredentials = []string{"authority-member", "certificates-member", "renew-certificates", "rotate-ca", "change-address-member", "clear-package", "defrag-member", "enable-jwt", "first-certificates", "leave-member", "schedule", "undo-restore"}
+var withoutCredentials = []string{"prepare-host", "authority-member", "certificates-member", "renew-certificates", "rotate-ca", "change-address-member", "clear-package", "defrag-member", "enable-jwt", "first-certificates", "leave-member", "schedule", "undo-restore"}
 
 // TestUnusableCredentials runs every shipped playbook with credentials that are
 // wrong or cannot be read: each run ends before it changes anything, and names the

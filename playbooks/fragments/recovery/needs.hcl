@@ -2,7 +2,7 @@ locals {
   preparing = {
     hosts   = local.hosts
     like    = local.reachable[*].name
-    running = [task.before.version]
+    running = []
   }
 }
 

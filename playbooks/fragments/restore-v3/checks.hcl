@@ -19,7 +19,7 @@ locals {
   server = task.installed.lowest == "" ? null : task.installed.lowest
 
   # If no host has etcd yet, the backup shows which version the cluster had.
-  version_to_install = concat(compact([local.server, task.fetch.version]), [cluster.install.version])[0]
+  version_to_install = concat(compact([task.host_needs.version, task.fetch.version]), [cluster.install.version])[0]
   installs_version   = length(local.lacking_etcd) > 0 ? local.version_to_install != "" : false
   next_server        = local.installs_version ? local.version_to_install : local.server
 }

@@ -55,8 +55,7 @@ func (b *Binding) refuseSharedMachine() error {
 
 // needsOwnHosts reports whether a playbook may do more than back up the cluster, or install a timer for that.
 func needsOwnHosts(p *engine.Program) bool {
-	timers := outlineOf(p, outlinedTask{}).where(func(t outlinedTask) bool { return t.Type.Name == "systemd_timer" })
-	onlySchedules := len(timers) > 0 && findJob(p) == etcdunit.NoJob
+	onlySchedules := outlineOf(p, outlinedTask{}).hasType("systemd_timer") && findJob(p) == etcdunit.NoJob
 	return runs.ChangesCluster(p) && !onlySchedules
 }
 
