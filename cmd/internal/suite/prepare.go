@@ -46,7 +46,7 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 		if c.dir != "" {
 			dirs = append(dirs, c.dir)
 		}
-		kills = kills || slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs"}, c.subject)
+		kills = kills || slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs", "bare-hosts"}, c.subject)
 	}
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())

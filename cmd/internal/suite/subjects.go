@@ -87,6 +87,7 @@ var groups = []group{
 	{subject: "containers", pkg: "etcdunit", tests: "TestComposeEdits", tools: engineTools},
 	{subject: "containers", pkg: "labtest", tests: "TestEngines|TestContainers|TestCompose", limit: time.Hour, tools: engineTools},
 	{subject: "speed", pkg: "labtest", tests: "TestSlow|TestNotSlow", weight: all, tools: labTools},
+	{subject: "bare-hosts", pkg: "labtest", tests: "TestLabBare", limit: time.Hour, tools: labTools},
 	{subject: "progress", pkg: "labtest", tests: "TestProgress", tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", list: variants(3), tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause|PeerFaults|LostAddress)", tools: labTools},
