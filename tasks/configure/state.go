@@ -133,6 +133,11 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 		s.Problem, s.Help = cmp.Or(why, unit+" on "+l.Host.Name()+" has no start command"), "correct this by hand, then run the playbook again"
 		return s, nil
 	}
+	if len(lists.Without(c.Flags(), "config-file", "data-dir")) == 0 { // as in a restore on hosts that have never had settings
+		if err := beginSettingsFile(ctx, l.Cluster, c); err != nil {
+			return s, err
+		}
+	}
 	if s.Settings, err = a.configure(ctx, l.Cluster, c); err != nil {
 		return s.refuse(l, err), ctx.Err()
 	}

@@ -187,7 +187,6 @@ func (l *lab) wrongRecords(inventory string, args []string) {
 
 // TestLabBootstrapUnits creates a cluster on a host that is not Container Linux, with each way of giving etcd its settings.
 func TestLabBootstrapUnits(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, "3.6", 1)
 	inventory := l.inventory("root", 1, func(int) string {
 		return "  member {\n    data_dir = \"/srv/etcd/data\"\n    settings = { quota-backend-bytes = \"4GiB\" }\n  }\n"
