@@ -252,7 +252,7 @@ func TestDropinPlanOfUnknownContent(t *testing.T) {
 	p := planning(&world.World{})
 	p.Observed, p.Unknown = false, map[string]bool{"content": true}
 	planned, r := planDropin(p, dropinArgs{Unit: etcdUnit, Name: "a.conf"}, dropinState{})
-	if !planned.Needed || planned.Diff != nil || !slices.Equal(planned.Unknown, []string{"changed", "sha256"}) {
+	if !planned.Needed || planned.Diff != nil || !slices.Equal(planned.Unknown, []string{"changed", "sha256", "kept"}) {
 		t.Errorf("got %+v, want a change whose content only the run knows", planned)
 	}
 	if want := "/etc/systemd/system/etcd-member.service.d/a.conf"; r.Path != want {
