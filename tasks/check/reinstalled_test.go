@@ -131,6 +131,21 @@ func TestPackageIsClearedBeforeRecovery(t *testing.T) {
 	}
 }
 
+// Without TLS, the clusters of packages answer at the endpoints of the members. Only other data shows that they are not meant.
+func TestPackagesAnswer(t *testing.T) {
+	for hit, want := range map[int]string{2: "clear-package hosts=a,b", 3: ""} {
+		f := withData(3)
+		f.cutPower()
+		for i := range hit {
+			startPackage(f.reinstall(i))
+		}
+		f.Cluster.ID, f.Cluster.Split = "c1", true
+		if got := listSteps(f); got != want {
+			t.Errorf("on %d hosts: got %q, want %q", hit, got, want)
+		}
+	}
+}
+
 func TestRefusedLogin(t *testing.T) {
 	const accept = "ssh -p 2222 -o StrictHostKeyChecking=ask -o UserKnownHostsFile=/keys core@10.0.0.2 true"
 	for problem, want := range map[string]string{

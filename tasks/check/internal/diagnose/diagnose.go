@@ -60,7 +60,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.ID = j.findClusterID()
 	j.Status = j.findStatus()
 	j.Tolerance = j.tolerance()
-	if j.judgeSeparate() { // all other rules assume that an ID means one member
+	if j.judgePackagesInPlace() || j.judgeSeparate() { // all other rules assume that an ID means one member
 		j.Status, j.Level = SeveralAnswer, Critical
 		return &j.Diagnosis
 	}

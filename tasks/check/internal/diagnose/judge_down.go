@@ -20,7 +20,7 @@ func (j *judge) judgeDown(m world.Member) {
 	endsTolerance := j.levelDown(m) == Critical
 	code, p := "member-down", Problem(MemberDown{down, endsTolerance})
 	switch {
-	case m.Foreign != "":
+	case m.Foreign != "" && !j.isReinstalled(down.Host):
 		code, p = "member-in-other-cluster", MemberInOtherCluster{m.Foreign}
 	case down.NeverServed:
 		code, p = "member-not-started", MemberNotStarted{endsTolerance}
@@ -114,7 +114,7 @@ func (j *judge) adviseStep(f *Finding, s recovery.Step, h *facts.Host) {
 		f.advise(RetireHost)
 	case recovery.Replace:
 		f.advise(ReplaceMember)
-		if s.On[0].Member.Foreign != "" {
+		if s.On[0].Member.Foreign != "" && !j.isReinstalled(h) {
 			f.advise(ReplaceIfClusterIsRight)
 		}
 	case recovery.RemoveToRejoin:

@@ -186,6 +186,8 @@ type (
 	DiskNearlyFull struct{}
 	// NotAtBoot is units that are not enabled.
 	NotAtBoot struct{}
+	// PackagesInPlace are unused clusters on reinstalled hosts, which answer at the endpoints of members.
+	PackagesInPlace struct{ Hosts []string }
 	// HostsUnread have members that serve.
 	HostsUnread struct {
 		Why    string

@@ -87,6 +87,26 @@ func (j *judge) hasPackageData(host string) bool {
 	return h != nil && hasDefaultData(h)
 }
 
+// judgePackagesInPlace reports whether the unused clusters on reinstalled hosts hide the state of the inventory's cluster,
+// because they answer at its endpoints, and adds that finding.
+func (j *judge) judgePackagesInPlace() bool {
+	hosts := j.hostsThat(j.runsPackage)
+	hasAnswered := func(host string) bool { return j.Reinstalled[host].Data.Cluster == j.Cluster.ID }
+	severalAnswer := len(j.Instances) > 1 || j.Status == SeveralAnswer
+	onlyPackageAnswers := !j.hasGrown() && slices.ContainsFunc(hosts, hasAnswered)
+	isHidden := severalAnswer || onlyPackageAnswers
+	if len(hosts) == 0 || !isHidden {
+		return false
+	}
+	j.add(Critical, "several-clusters", wholeCluster, PackagesInPlace{hosts}).offer(j.clearRunningPackages()...)
+	return true
+}
+
+// runsPackage is false for a host that a run is still working on.
+func (j *judge) runsPackage(h *facts.Host) bool {
+	return j.hasPackageData(h.Name) && j.Reinstalled[h.Name].Runs() && j.findHolder(h) == nil
+}
+
 // addPreparations puts the runs first that reinstalled hosts need before the first remedy can give them a member.
 func (j *judge) addPreparations(f *Finding) {
 	if len(f.Remedies) == 0 {
@@ -122,7 +142,7 @@ func (j *judge) addPreparations(f *Finding) {
 
 // clearRunningPackages returns at most one run. No playbook makes a new cluster while another etcd answers on its hosts.
 func (j *judge) clearRunningPackages() []Remedy {
-	running := j.hostsThat(func(h *facts.Host) bool { return j.hasPackageData(h.Name) && j.Reinstalled[h.Name].Runs() })
+	running := j.hostsThat(j.runsPackage)
 	if len(running) == 0 {
 		return nil
 	}

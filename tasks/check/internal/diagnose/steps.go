@@ -173,6 +173,8 @@ func (j *judge) remedyForJoin(s recovery.Step, host string) Remedy {
 func (j *judge) findCostOfNewMember(s recovery.Step) Cost {
 	m := s.On[0]
 	switch {
+	case j.Reinstalled[m.Member.Host] != nil && s.Doubt != recovery.Elsewhere:
+		return SetsCopyAside
 	case m.Member.Foreign != "", world.IsOtherCluster(m.Stored.Cluster, j.ID), j.differs(m.Member): // revisions do not compare these
 		return SetsUniqueDataAside
 	case s.Doubt == recovery.Elsewhere:

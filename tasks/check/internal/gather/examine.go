@@ -32,7 +32,7 @@ func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 	defer cancel()
 	var all sync.WaitGroup
 	defer all.Wait()
-	isDown := func(h *hostReader) bool { return !g.Facts.Cluster.Known || g.Facts.ServingOn(h.Name) == nil }
+	isDown := func(h *hostReader) bool { return !g.Facts.Cluster.Known || !g.servesAsMember(h) }
 	needsSetups := focus.AllHosts || len(focus.Disconnected) > 0 || slices.ContainsFunc(g.hosts, isDown)
 	for _, h := range g.hosts {
 		needsWAL := !isDown(h) && g.needsWALOf(*g.Facts.ServingOn(h.Name))

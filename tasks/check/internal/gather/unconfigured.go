@@ -24,12 +24,19 @@ func (g *Reading) examineUnconfigured(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, h := range g.hosts {
-		if g.Facts.ServingOn(h.Name) != nil || !h.lacksMemberSettings() {
+		if g.servesAsMember(h) || !h.lacksMemberSettings() {
 			continue
 		}
 		dataDir := g.look.Cluster.On(h.Name).DataDir
 		all.Go(func() { h.runProbes(ctx, h.reader, func(r conn.Reader) { h.readUnconfigured(ctx, r, dataDir, dirs) }) })
 	}
+}
+
+// servesAsMember is false also if the inventory has several members, and only the cluster of a package serves on the host.
+func (g *Reading) servesAsMember(h *hostReader) bool {
+	isTooSmall := len(g.hosts) > 1 && len(g.Facts.Cluster.Members) == 1
+	mayBePackage := isTooSmall && h.lacksMemberSettings()
+	return g.Facts.ServingOn(h.Name) != nil && !mayBePackage
 }
 
 // listUsualDirs returns where the hosts have etcd's binary, data and WAL, and where a binary is commonly installed.

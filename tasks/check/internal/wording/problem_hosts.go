@@ -41,6 +41,9 @@ func (w Writer) hostProblem(f *diagnose.Finding) *Text {
 		s := etcdunit.TraitsOf(w.Client.Unit)
 		why := s.Service + " is not enabled" + when(s.WhyNotAtBoot != "", ", or "+s.WhyNotAtBoot)
 		return say(fmt.Sprintf("After a boot, etcd does not start on %s: %s.", w.names(f.Names), why), "Enable it.")
+	case diagnose.PackagesInPlace:
+		return say("On "+prose.List(p.Hosts)+", etcd was never configured, as after a reinstallation. Its package has started an unused cluster, which answers in place of the member.",
+			"Stop the unused clusters. The next check then shows how to bring the members back.")
 	case diagnose.HostsUnread:
 		why, cure := p.Why, "Check that sshd is running on the host, and that its connection in the inventory is correct."
 		if p.Partly {
