@@ -120,8 +120,11 @@ func countLoss(data map[string]oldData, old oldCluster, members []string, s snap
 	l.Highest = findReach(databases, old.position).Highest
 	l.Revisions = max(l.Highest-l.Saved, 0)
 	l.NoLog = slices.DeleteFunc(slices.Clone(members), func(host string) bool { return data[host].LogReadable })
-	l.Counted = l.Highest > 0 && !l.OtherHistory && len(l.NoLog) < len(members)
+	separate := listSeparate(data)
+	l.Counted = l.Highest > 0 && !l.OtherHistory && len(l.NoLog) < len(members) && separate == nil
 	switch {
+	case separate != nil:
+		l.Doubt = ", or more: " + strings.Join(separate, ", ") + " have each run as a cluster of one, and the snapshot has the keys of at most one of them"
 	case l.OtherHistory:
 		l.Doubt = ", or more: the snapshot is from another cluster, or from before a restore"
 	case len(l.NoLog) >= world.Quorum(len(members)): // these can have committed writes on their own
@@ -130,6 +133,19 @@ func countLoss(data map[string]oldData, old oldCluster, members []string, s snap
 	l.Message, l.Answer = l.describe(old, s)
 	l.Message += " Changes of users, roles and passwords since the snapshot are lost too; revisions do not count them."
 	return l
+}
+
+// listSeparate returns the hosts that were each written to as a cluster of one, if there are several. Packages give such
+// clusters the same IDs, but their revisions count different writes.
+func listSeparate(data map[string]oldData) []string {
+	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(data)), func(host string) bool {
+		d := data[host]
+		return len(d.MemberIDs) != 1 || d.Revision+d.Ahead <= 1
+	})
+	if len(hosts) < 2 {
+		return nil
+	}
+	return hosts
 }
 
 // describe returns what the operator is told, and has to type.

@@ -162,6 +162,9 @@ func TestLabBareHosts(t *testing.T) {
 	s.etcdplay(0, "schedule", "backup", "--on", "n1", "--yes")
 	keyLine := strings.Split(readText(t, filepath.Join(s.files, "ca-key.pem")), "\n")[2]
 	s.shell(1, "! grep -rsF -e ca-key.pem -e '"+keyLine+"' /etc /var/lib/etcdplay* --exclude-dir=bin --binary-files=without-match | grep .")
+
+	s.etcdplay(0, "run", "move-cluster", "--var", "from=n3", "--var", "to=n4", "--yes")
+	s.expectMembers(4)
 }
 
 // TestLabBareHostsKilled kills each job during the preparation, directly after it, and later. The new host reboots before the resume.

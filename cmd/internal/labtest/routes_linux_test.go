@@ -198,3 +198,16 @@ systemctl restart etcd`)
 	}
 	h.expect(0, "run rolling-restart --var allow_downtime=true")
 }
+
+// TestLabBalancerHidesNoMember has members that all advertise one URL, which leads to the first of them.
+func TestLabBalancerHidesNoMember(t *testing.T) {
+	c := newBareLab(t).startForeign(t, `program 3.6 /usr/local/bin/etcd
+folder $data etcd
+printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data ${flags/--advertise-client-urls $url/--advertise-client-urls http://10.240.0.1:2379}" | service
+`)
+	c.writeInventory()
+	c.expectCheck("3 of 3 members serve", "", "-i", c.file)
+	if !c.loseMember() {
+		t.Errorf("the member was not repaired: %s", c.refusals)
+	}
+}
