@@ -69,6 +69,10 @@ const (
 	KeepsBackups Purpose = "keeps backups"
 	// FetchesBackup types read from these places. A rehearsal gives the playbook its own snapshot.
 	FetchesBackup Purpose = "fetches a backup"
+	// InstallsEtcd types give a host its first etcd.
+	InstallsEtcd Purpose = "installs etcd"
+	// InstallsTimer types schedule a job on a host.
+	InstallsTimer Purpose = "installs a timer"
 	// ReplacesProgram types install another version of etcd. A rehearsal needs both programs.
 	ReplacesProgram Purpose = "replaces the program"
 	// FormsCluster types work on the hosts of a new cluster. A run is reproduced in a sandbox without members.

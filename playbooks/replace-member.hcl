@@ -135,6 +135,7 @@ phase "join" {
     timeout = var.health_timeout
   }
 
+  # Enables the unit on a host that was reinstalled.
   include "join/at-boot" {}
 
   task "etcd_member_promote" "promote" {

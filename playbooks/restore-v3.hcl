@@ -205,6 +205,8 @@ phase "start" {
 
   # Unmasks the unit, and writes the site's own drop-in or environment file if it has one.
   include "restore-v3/before-start" {}
+
+  # Enables the unit on new hosts.
   include "restore-v3/at-boot" {}
 
   # 8. systemctl start. A member is ready only once there is a quorum, so this does not wait for any of them.

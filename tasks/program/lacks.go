@@ -40,7 +40,7 @@ case $p in */*) ;; *) [ "$r" ] || p=$(PATH=$2 command -v "$1") ;; esac
 say machine "$(uname -m)"
 say sandbox "$r"
 case $p in /*) ;; *) exit 0 ;; esac
-[ ! -e "$r$p" ] && [ ! -L "$r$p" ] || say found "$p"
+if [ -e "$r$p" ] || [ -L "$r$p" ] || [ -e "$p" ]; then say found "$p"; fi # a sandbox may start a binary of this machine
 say version "$(version "$r$p")"
 `
 

@@ -22,7 +22,7 @@ func Timer() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Writes: []string{"name"}, Usual: engine.Usual{Seconds: 0.4},
 		Check: checkTimer, Observe: observeTimer, Plan: planTimer, Guard: guardTimer, Apply: applyTimer,
 		Settle: settleTimer, Verify: verifyTimer, Advance: advanceTimer,
-		Footprint: footprintOfTimer,
+		Footprint: footprintOfTimer, Purpose: engine.InstallsTimer,
 	})
 }
 

@@ -8,23 +8,21 @@ variable "prepare_hosts" {
 locals {
   may_prepare = var.prepare_hosts && (cluster.install.allowed || cluster.certificates.ca_file != null)
 
-  # A site's extension may install etcd by its own tasks.
-  looks_for_needs = local.may_prepare || (var.prepare_hosts && !run.extended)
-
   # The names of the hosts that prepare-host completes, and then checks itself.
   lacking_etcd         = local.may_prepare ? task.host_needs.install : []
   lacking_certificates = local.may_prepare ? task.host_needs.certificates : []
 }
 
 task "etcd_needs" "host_needs" {
-  when    = local.looks_for_needs
+  when    = var.prepare_hosts
   hosts   = local.preparing.hosts
   like    = local.preparing.like
   running = local.preparing.running
 }
 
+# A site's extension may install etcd by its own tasks, so the later checks decide there.
 task "assert" "hosts_have_etcd" {
-  when          = local.looks_for_needs
+  when          = !var.prepare_hosts ? false : task.host_needs.refusal == "" ? false : local.may_prepare || !run.extended
   condition     = task.host_needs.refusal == ""
   error_message = task.host_needs.refusal
 }

@@ -55,7 +55,7 @@ func (b *Binding) refuseSharedMachine() error {
 
 // needsOwnHosts reports whether a playbook may do more than back up the cluster, or install a timer for that.
 func needsOwnHosts(p *engine.Program) bool {
-	onlySchedules := outlineOf(p, outlinedTask{}).hasType("systemd_timer") && findJob(p) == etcdunit.NoJob
+	onlySchedules := outlineOf(p, outlinedTask{}).has(engine.InstallsTimer) && findJob(p) == etcdunit.NoJob
 	return runs.ChangesCluster(p) && !onlySchedules
 }
 

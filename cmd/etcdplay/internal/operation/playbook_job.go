@@ -37,7 +37,7 @@ func findJob(p *engine.Program) etcdunit.Job {
 		return etcdunit.Remove
 	case (preparesHosts && starts) || edits.gives("initial_cluster_state", cty.StringVal("new")):
 		return etcdunit.Bootstrap
-	case (preparesHosts && len(units) > 0) || all.hasType("etcd_install"):
+	case (preparesHosts && len(units) > 0) || all.has(engine.InstallsEtcd):
 		return etcdunit.AddNode
 	case replacesProgram && all.has(engine.DowngradesCluster):
 		return etcdunit.Downgrade
@@ -127,9 +127,4 @@ func findHostNames(v cty.Value) []string {
 		return lists.FlatMap(v.AsValueSlice(), findHostNames)
 	}
 	return nil
-}
-
-// hasType reports whether a task has the type of this name.
-func (o outline) hasType(name string) bool {
-	return slices.ContainsFunc(o, func(t outlinedTask) bool { return t.Type.Name == name })
 }
