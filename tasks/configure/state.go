@@ -145,6 +145,9 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 		return s, err
 	} else if len(reasons) > 0 {
 		s.Problem, s.Help = "on "+l.Host.Name()+", "+strings.Join(reasons, "; "), "fix this on the host first"
+		if s.Like != "" && l.Cluster.Install == nil {
+			s.Help += ". To let etcdplay install a missing etcd binary, add the line install {} to the cluster block of the inventory"
+		}
 		return s, nil
 	}
 	err = s.compare(ctx, c, attrs)

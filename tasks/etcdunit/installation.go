@@ -14,9 +14,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 )
 
 // usualUnits are the names of etcd's unit in the packages and guides that are common.
@@ -291,7 +291,7 @@ func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.I
 		found.Layout, found.Dropin, found.EnvFile = h.Next.layout(h.Loaded, found.HasMember())
 	}
 	listens := found.Member.ListenClientURLs
-	isConfigured := listens != nil && (h.Process != nil || !locality.AreOwnURLs(listens))
+	isConfigured := listens != nil && (h.Process != nil || !slices.Equal(listens, []string{etcdflags.DefaultClientURL}))
 	if found.Unit != "" && !found.HasMember() && !isConfigured {
 		found.Member = engine.MemberSpec{} // Container Linux's unit has a name for every host
 	}

@@ -73,8 +73,6 @@ func observeNeeds(ctx context.Context, l engine.Look, a needsArgs) (r needsResul
 	mayInstall := c.Install != nil && like.otherWay == ""
 	var refused []hostNeeds
 	for _, h := range all {
-		// Without the permission, etcd_configure copies the unit of a member to a host that has user and binary.
-		lacksEtcd := h.Account || (h.Binary && like.otherWay == "") || (h.Unit && like.isPackage)
 		switch {
 		case h.err != nil:
 			return r, h.err
@@ -82,7 +80,7 @@ func observeNeeds(ctx context.Context, l engine.Look, a needsArgs) (r needsResul
 			r.Install = append(r.Install, h.name)
 			r.Version = like.version
 			r.Binary = like.binary
-		case lacksEtcd:
+		case h.isHopeless(like):
 			refused = append(refused, h)
 		}
 		if h.certificates && c.Certificates != nil {
@@ -93,6 +91,20 @@ func observeNeeds(ctx context.Context, l engine.Look, a needsArgs) (r needsResul
 		r.Refusal = describeRefusal(c, refused, like)
 	}
 	return r, nil
+}
+
+// isHopeless reports whether a host that is not prepared cannot become a member. If it has the user and the certificates,
+// but no unit, etcd_configure decides later: that copies the unit of a member, and a site's task may bring the binary.
+func (h hostNeeds) isHopeless(like pattern) bool {
+	switch {
+	case h.Account:
+		return true
+	case !h.Unit:
+		return h.Binary
+	case like == pattern{}:
+		return true
+	}
+	return h.certificates && h.Binary && like.binary != ""
 }
 
 // readNeeds finds nothing where the other checks of a playbook say more: on a host that cannot be reached, or whose etcd

@@ -109,9 +109,9 @@ func (s bareSite) expectMembers(hosts ...int) {
 // planThenRun holds that the plan shows the installation and the settings, and changes nothing.
 func (s bareSite) planThenRun(job []string) {
 	s.t.Helper()
-	before := s.everything()
+	before := s.digestFiles()
 	plan := s.etcdplay(0, append([]string{"plan"}, job...)...)
-	s.same(before)
+	s.compareDigests(before, s.digestFiles())
 	s.expectTexts(plan, "install the user etcd", "stage server-key.pem", "+ ETCD_NAME=")
 	s.etcdplay(0, runOf(job)...)
 }

@@ -41,10 +41,17 @@ func TestLabPlan(t *testing.T) {
 	}
 }
 
-// everything is a digest of each file of each host and of the state of its etcd
-// unit, by host and path. The shared part of the file systems cannot change.
-// What is left out changes by itself: etcd's data and logs.
+// everything is digestFiles with the members.
 func (l *lab) everything() map[string]string {
+	l.t.Helper()
+	seen := l.digestFiles()
+	seen["members"] = fmt.Sprint(l.members(1))
+	return seen
+}
+
+// digestFiles is a digest of each file of each host, by host and path. The shared part of the file systems cannot
+// change. What is left out changes by itself: etcd's data and logs.
+func (l *lab) digestFiles() map[string]string {
 	l.t.Helper()
 	seen := map[string]string{}
 	for host := 1; host <= l.hosts; host++ {
@@ -78,14 +85,17 @@ func (l *lab) everything() map[string]string {
 			l.t.Fatal(err)
 		}
 	}
-	seen["members"] = fmt.Sprint(l.members(1))
 	return seen
 }
 
 // same fails for each thing that is not as it was.
 func (l *lab) same(before map[string]string) {
 	l.t.Helper()
-	now := l.everything()
+	l.compareDigests(before, l.everything())
+}
+
+func (l *lab) compareDigests(before, now map[string]string) {
+	l.t.Helper()
 	for _, path := range slices.Sorted(maps.Keys(before)) {
 		if now[path] != before[path] {
 			l.t.Errorf("%s was %s and is %q", path, before[path], now[path])

@@ -146,7 +146,7 @@ func TestLabUnconfiguredPackage(t *testing.T) {
 
 func TestComposeOfApplication(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"127.0.0.1", "etcd"} {
+	for _, name := range []string{"localhost", "etcd"} {
 		t.Run(name, func(t *testing.T) {
 			h := installOnOneHost(t, "application", "advertised=http://"+name+":2379")
 			h.doUsualJobs()

@@ -20,9 +20,8 @@ task "etcd_needs" "host_needs" {
   running = local.preparing.running
 }
 
-# A site's extension may install etcd by its own tasks, so the later checks decide there.
 task "assert" "hosts_have_etcd" {
-  when          = !var.prepare_hosts ? false : task.host_needs.refusal == "" ? false : local.may_prepare || !run.extended
+  when          = var.prepare_hosts
   condition     = task.host_needs.refusal == ""
   error_message = task.host_needs.refusal
 }

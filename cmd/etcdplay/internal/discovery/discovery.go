@@ -187,6 +187,11 @@ func (d *Cluster) setMembers(c world.Cluster) {
 	for _, m := range c.Members {
 		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
+	// An etcd that listens on all addresses lists its current one in the place of localhost. A container's next one may differ.
+	written := d.installation.Member.ClientURLs
+	if len(d.Members) == 1 && slices.Equal(written, []string{etcdflags.DefaultClientURL}) {
+		d.Members[0].ClientURLs = written
+	}
 }
 
 // newLook returns the way to the members on these hosts.
