@@ -13,10 +13,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
-	"github.com/etcdplay/etcdplay/engine/etcdflags"
 )
 
 // usualUnits are the names of etcd's unit in the packages and guides that are common.

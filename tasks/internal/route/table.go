@@ -81,7 +81,7 @@ func (t *Table) Find(address string) (Way, error) {
 	if err != nil {
 		return Way{}, nil
 	}
-	members := lists.Filter(t.specs, func(s engine.HostSpec) bool { return slices.Contains(t.cluster.Members, s.Name) })
+	members := t.listMembers()
 	w := Way{address: address, isAlone: len(members) > 0 && len(locality.ListNeighbours(members[0], members)) == len(members)}
 	isEndpoint := hasAddress(t.cluster.Endpoints, address)
 	isLoopback := locality.IsOwnName(name)
@@ -111,6 +111,26 @@ func (t *Table) Find(address string) (Way, error) {
 	w.isAlone = w.isAlone && (isOfThisMember || advertises(*w.Host, address))
 	w.isAmbiguous = w.isAlone && (w.OnlyThere || hasCommonIdentity(*w.Host))
 	return w, nil
+}
+
+// Spread returns the endpoints with those of the cluster in the place of a client URL that several members advertise.
+// Playbooks name members by their client URLs, and a load balancer may lead to the one that is down.
+func (t *Table) Spread(endpoints []string) []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	members := t.listMembers()
+	isShared := func(u string) bool {
+		return lists.Count(members, func(s engine.HostSpec) bool { return slices.Contains(s.Member.ClientURLs, u) }) > 1
+	}
+	if len(t.cluster.Endpoints) == 0 || !slices.ContainsFunc(endpoints, isShared) {
+		return endpoints
+	}
+	return lists.AppendNew(slices.DeleteFunc(slices.Clone(endpoints), isShared), t.cluster.Endpoints...)
+}
+
+// listMembers needs t.mu.
+func (t *Table) listMembers() []engine.HostSpec {
+	return lists.Filter(t.specs, func(s engine.HostSpec) bool { return slices.Contains(t.cluster.Members, s.Name) })
 }
 
 // ListConfined returns the hosts whose members can be reached only from there.

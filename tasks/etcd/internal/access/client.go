@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // Timeouts of single requests with etcd's default election timeout; with a longer one
@@ -72,6 +73,9 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 	}
 	a.Elections = etcdunit.ElectionsOf(l)
 	a.ReadTimeout += a.Elections.Longer()
+	if r.Via == nil {
+		a.Endpoints = route.Of(l).Spread(a.Endpoints)
+	}
 	if len(a.Endpoints) == 0 {
 		a.Endpoints = l.Cluster.Endpoints
 	}
