@@ -40,6 +40,11 @@ func (inv *Inventory) NeedsHosts(cluster string) bool {
 	})
 }
 
+// StatesPeerURLs reports whether the member block of a host has peer_urls.
+func (inv *Inventory) StatesPeerURLs(host string) bool {
+	return inv.hostNamed[host].spec.Member.PeerURLs != nil
+}
+
 // StatedUnit returns the unit that the cluster block names; "" if it names none.
 func (inv *Inventory) StatedUnit(cluster string) string { return inv.clusters[cluster].stated.Unit }
 

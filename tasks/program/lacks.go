@@ -32,11 +32,12 @@ type lacks struct {
 
 func (k lacks) any() bool { return k.Account || k.Unit || k.Binary }
 
-// binaryScript prints what is known of the binary $1. If that is not a path, it is looked for in $2.
+// binaryScript prints what is known of the binary $1. If that is not a path, it is looked for in $2, and then
+// as any file in the directory $3.
 const binaryScript = etcdVersion + `
 say() { printf '%s\t%s\n' "$1" "$2"; }
 p=$1
-case $p in */*) ;; *) [ "$r" ] || p=$(PATH=$2 command -v "$1") ;; esac
+case $p in */*) ;; *) [ "$r" ] || p=$(PATH=$2 command -v "$1") || p=$3/$1 ;; esac
 say machine "$(uname -m)"
 say sandbox "$r"
 case $p in /*) ;; *) exit 0 ;; esac
@@ -63,7 +64,7 @@ func readLacks(ctx context.Context, r conn.Reader, c engine.Cluster, binary stri
 	if err != nil || !isPlain {
 		return k, err
 	}
-	said, err := ask(ctx, r, true, binaryScript, cmp.Or(binary, "etcd"), etcdunit.SystemdPath)
+	said, err := ask(ctx, r, true, binaryScript, cmp.Or(binary, "etcd"), etcdunit.SystemdPath, path.Dir(usualBinary))
 	k.Path = cmp.Or(said.get("found"), binary, usualBinary)
 	if !path.IsAbs(k.Path) {
 		k.Path = path.Join(path.Dir(usualBinary), k.Path)

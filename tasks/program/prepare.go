@@ -86,6 +86,8 @@ func (s prepareState) source(from *engine.Install) args {
 	return a
 }
 
+const moveAway = "move that file away, since nothing is overwritten"
+
 func observePrepare(ctx context.Context, l engine.Look, a prepareArgs) (s prepareState, err error) {
 	c, host := l.Cluster, l.Host.Name()
 	k, err := readLacks(ctx, l.Host, c, a.Binary)
@@ -124,8 +126,10 @@ func observePrepare(ctx context.Context, l engine.Look, a prepareArgs) (s prepar
 		return s.chooseBinaries(ctx, l)
 	case !k.Unit:
 		return s, nil
-	case k.Version == "" || (wanted != "" && world.Release(k.Version) != world.Release(wanted)):
-		return s.refuse("move that file away, since nothing is overwritten", "%s on %s is %s, and not etcd %s", k.Path, host, cmp.Or(k.Version, "another program"), wanted)
+	case k.Version == "":
+		return s.refuse(moveAway, "%s exists on %s, but does not run as etcd", k.Path, host)
+	case wanted != "" && world.Release(k.Version) != world.Release(wanted):
+		return s.refuse(moveAway, "%s on %s is etcd %s, and not %s", k.Path, host, k.Version, wanted)
 	}
 	s.Version = k.Version
 	return s, nil

@@ -215,6 +215,14 @@ func TestLabBareHostsKilled(t *testing.T) {
 	}
 }
 
+// TestLabBareOverwritesNothing has a file that is not executable in the place of the binary.
+func TestLabBareOverwritesNothing(t *testing.T) {
+	s := newBareSite(t, 1, 1)
+	s.shell(1, "echo own >/usr/local/bin/etcd")
+	s.expectTexts(s.etcdplay(3, runOf(bootstrapJob)...), "/usr/local/bin/etcd exists on n1, but does not run as etcd")
+	s.shell(1, "! id etcd && grep own /usr/local/bin/etcd")
+}
+
 // TestLabBareBesidePackage holds that a host is not made different from members that have Debian's package.
 func TestLabBareBesidePackage(t *testing.T) {
 	s := bareSite{lab: newLab(t, "3.6", 2)}

@@ -211,3 +211,23 @@ printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data ${flags/
 		t.Errorf("the member was not repaired: %s", c.refusals)
 	}
 }
+
+// TestLabPackageByAddress has an inventory that states only the host's address. A stopped member is started, and not moved there.
+func TestLabPackageByAddress(t *testing.T) {
+	h := installOnOneHost(t, "package", "")
+	const inventory = `inventory { language = 1 }
+connection "ssh" { user = "root" }
+cluster "c" { members = ["n1"] }
+host "n1" { address = "10.240.0.1" }
+`
+	if err := os.WriteFile(h.file, []byte(inventory), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	before := h.shell(1, "halt-etcd; cat /etc/default/etcd")
+	h.expect(0, "repair", "start-member")
+	if after := h.shell(1, "cat /etc/default/etcd"); after != before {
+		t.Fatalf("repair has written the settings\n%s", after)
+	}
+	h.expectValue("first")
+	h.expect(0, "repair", "1 of 1 member serves")
+}

@@ -113,6 +113,9 @@ func ReadMembers(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory
 		if i.Unit == "" && i.Manager == "" && cmp.Or(i.Member.Name, etcdflags.DefaultName) != spec.Member.Name && !world.SharesAddress(i.Member.PeerURLs, spec.Member.PeerURLs) {
 			return engine.Installation{}, err // any container on the host may run an etcd
 		}
+		if err == nil && len(c.Members) == 1 && !inv.StatesPeerURLs(spec.Name) {
+			i = addDefaultMember(ctx, pool, spec, i)
+		}
 		return i, err
 	})
 	return found
