@@ -10,13 +10,13 @@ import (
 
 func TestCountLoss(t *testing.T) {
 	at := func(revision int64, change func(*oldData)) oldData {
-		d := oldData{database: database{position: position{revision, 50}, Whole: true}, MemberIDs: []string{"1f"}, LogReadable: true}
+		d := oldData{database: database{position: position{revision, 50}, Whole: true}, MemberIDs: []string{"1f", "2f", "3f"}, LogReadable: true}
 		if change != nil {
 			change(&d)
 		}
 		return d
 	}
-	noLog, restored := func(d *oldData) { d.LogReadable = false }, func(d *oldData) { d.MemberIDs = []string{"2e"} }
+	noLog, restored := func(d *oldData) { d.LogReadable = false }, func(d *oldData) { d.MemberIDs = []string{"2e", "3e", "4e"} }
 	for name, c := range map[string]struct {
 		a, b         oldData
 		old          oldCluster
