@@ -2,6 +2,7 @@ package eval
 
 import (
 	"cmp"
+
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"

@@ -205,6 +205,9 @@ func describeRefusal(c engine.Cluster, hosts []hostNeeds, like pattern) string {
 			needsSource = c.Certificates == nil
 		}
 		sentences = append(sentences, "Host "+h.name+" lacks "+prose.List(parts)+".")
+		if h.Unit && !h.Account {
+			sentences = append(sentences, "If its unit has another name than "+c.On(h.name).Unit+", correct the inventory.")
+		}
 	}
 	if like.otherWay != "" {
 		sentences = append(sentences, like.otherWay+". etcdplay runs no package manager, and does not make one host different from the others.")

@@ -1,12 +1,13 @@
 package diagnose
 
 import (
+	"slices"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
-	"slices"
 )
 
 func (j *judge) judgeMembers() {
