@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with install.sh, which precedes it.
 # The etcd of an application's Compose file, as Milvus has it: no name, no peer URL, and no published port.
 # The host's own etcd from Debian's package has the same IDs, and answers at 127.0.0.1:2379.
 systemctl restart etcd

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with install.sh, which precedes it.
 # Debian's package, never configured. It listens only on loopback.
 systemctl restart etcd
 echo 'etcdctl "$@"' | put /usr/local/bin/ask 755

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with install.sh, which precedes it.
 # Three members in one Compose file, which know each other by the names of their services. The third keeps its data
 # outside its volume.
 systemctl disable --now etcd

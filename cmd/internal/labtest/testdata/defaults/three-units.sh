@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with install.sh, which precedes it.
 # Three instances of a template unit, on different ports of loopback.
 systemctl disable --now etcd
 unit=etcd@
