@@ -139,7 +139,8 @@ func observePrepare(ctx context.Context, l engine.Look, a prepareArgs) (s prepar
 func (s prepareState) chooseBinaries(ctx context.Context, l engine.Look) (prepareState, error) {
 	r := state{How: binary, Program: s.Lacks.Path, Tools: tools, arch: s.Lacks.arch, linux: true}
 	r, err := r.chooseRelease(ctx, l, s.source(l.Cluster.Install))
-	if s.Release = r; err != nil || r.Problem != "" {
+	s.Release = r
+	if err != nil || r.Problem != "" {
 		return s, err
 	}
 	spots, err := r.readSpots(ctx, l.Host, lists.FlatMap(r.Items, func(i item) []string { return []string{i.Path, i.File} }))
