@@ -91,7 +91,7 @@ etcdplay also plans, checks the quorum before each change, keeps a run journal, 
   about 12 to 1, unless the job says otherwise.
 - A network link with a round trip time is shared by all hosts and carries only SSH. The scripts use ` + "`ssh -C`" + ` on it.
 - etcdplay and the script take turns, each from the same state. No host has a copy of etcdplay at the
-  beginning. The time is that of the whole command, as the mean of its rounds.
+  beginning. The time is that of the whole command, as the median of its rounds.
 - In a restore, all members are stopped and have their old data, and the snapshot is on the operator's machine.
 
 ## Times
@@ -114,13 +114,15 @@ many hosts, large inventories, backups to S3, and what clients notice of each jo
 // document returns docs/developers/benchmarks.md.
 func document(all map[string]measured) string {
 	var jobs []job
-	var when []string
+	var when, unmeasured []string
 	names := map[string][]string{} // of the parts, by when
 	for _, p := range parts {
 		if m, ok := all[p.name]; ok {
 			jobs = append(jobs, m.Jobs...)
 			text := m.Date.Format("2 January 2006") + " on " + m.Machine
 			when, names[text] = lists.AppendNew(when, text), append(names[text], p.name)
+		} else {
+			unmeasured = append(unmeasured, p.name)
 		}
 	}
 	var b strings.Builder
@@ -131,7 +133,10 @@ func document(all map[string]measured) string {
 	for _, text := range when {
 		fmt.Fprintf(&b, "\nMeasured on %s: %s.\n", text, strings.Join(names[text], ", "))
 	}
-	writeNoSpare(&b, jobs)
+	if len(unmeasured) > 0 {
+		fmt.Fprintf(&b, "\nThese parts have no current figures: %s.\n", strings.Join(unmeasured, ", "))
+	}
+	writeReplacements(&b, jobs)
 	writeMemory(&b, jobs)
 	return b.String() + again
 }
@@ -140,7 +145,7 @@ func seconds(r round) float64 { return r.Seconds }
 func noSpare(r round) float64 { return r.NoSpare }
 
 func writeTimes(b *strings.Builder, j job) {
-	ours, theirs := mean(j.Etcdplay, seconds), mean(j.ByHand, seconds)
+	ours, theirs := median(j.Etcdplay, seconds), median(j.ByHand, seconds)
 	if len(j.ByHand) == 0 {
 		fmt.Fprintf(b, "| %s | %s | %.1f s | | | %s | | %d |\n", j.Title, j.Line, ours, describeBytes(j.Etcdplay), len(j.Etcdplay))
 		return
@@ -155,31 +160,42 @@ func writeTimes(b *strings.Builder, j job) {
 
 // describeBytes leaves out what is too little to take time.
 func describeBytes(rounds []round) string {
-	if mb := mean(rounds, func(r round) float64 { return float64(r.Bytes) / 1e6 }); mb >= 5 {
+	if mb := median(rounds, func(r round) float64 { return float64(r.Bytes) / 1e6 }); mb >= 5 {
 		return fmt.Sprintf("%.0f MB", mb)
 	}
 	return ""
 }
 
-func writeNoSpare(b *strings.Builder, jobs []job) {
+func writeReplacements(b *strings.Builder, jobs []job) {
 	b.WriteString(`
 ## Replacing a member
 
-A member that joins a cluster with a history often waits seven seconds before it serves. The script waits
-with it. The time without a spare is from the removal of the failed member until the new one votes and serves.
+A member that joins a cluster with a history sometimes stalls for seven seconds before it serves. A median of all rounds
+hides that, so this table separates the rounds with a stall. The time at risk is from the removal of the failed member
+until the new one votes and serves.
 
-| link | without a spare, etcdplay | its longest | without a spare, script | rounds in which the script waited | script without that wait | etcdplay beside that |
-|---|--:|--:|--:|--:|--:|--:|
+| link | tool | stalled | rounds | time | time at risk | longest time at risk |
+|---|---|---|--:|--:|--:|--:|
 `)
 	for _, j := range jobs {
-		if highest(j.Etcdplay, noSpare) == 0 {
-			continue
+		if highest(j.Etcdplay, noSpare) > 0 {
+			writeStalls(b, j.Line, "etcdplay", j.Etcdplay)
+			writeStalls(b, j.Line, "script", j.ByHand)
 		}
-		waits := len(slices.DeleteFunc(slices.Clone(j.ByHand), func(r round) bool { return r.Waited == 0 }))
-		without := mean(j.ByHand, func(r round) float64 { return r.Seconds - r.Waited })
-		fmt.Fprintf(b, "| %s | %.1f s | %.1f s | %.1f s | %d of %d | %.1f s | %.2f × |\n", j.Line, mean(j.Etcdplay, noSpare), highest(j.Etcdplay, noSpare),
-			mean(j.ByHand, noSpare), waits, len(j.ByHand), without, mean(j.Etcdplay, seconds)/without)
 	}
+}
+
+// writeStalls writes a row for the rounds without a stall, and one for those with a stall, if there are any.
+func writeStalls(b *strings.Builder, l line, tool string, all []round) {
+	row := func(stalled string, leaveOut func(round) bool) {
+		rounds := slices.DeleteFunc(slices.Clone(all), leaveOut)
+		if len(rounds) > 0 {
+			fmt.Fprintf(b, "| %s | %s | %s | %d of %d | %.1f s | %.1f s | %.1f s |\n",
+				l, tool, stalled, len(rounds), len(all), median(rounds, seconds), median(rounds, noSpare), highest(rounds, noSpare))
+		}
+	}
+	row("no", func(r round) bool { return r.Waited > 0 })
+	row("yes", func(r round) bool { return r.Waited == 0 })
 }
 
 func writeMemory(b *strings.Builder, jobs []job) {
@@ -187,7 +203,7 @@ func writeMemory(b *strings.Builder, jobs []job) {
 ## Memory
 
 The highest sum of etcdplay's processes on one machine, without mapped files. The test restore of a snapshot runs an
-etcd, which needs as much memory for its keys as a member does.
+etcd, which needs as much memory for its keys as a member does. A restore of a cluster that is down makes no test restore.
 
 | job | link | operator's machine | a host | etcd of the test restore |
 |---|---|--:|--:|--:|
@@ -203,11 +219,18 @@ etcd, which needs as much memory for its keys as a member does.
 	}
 }
 
-func mean(rounds []round, of func(round) float64) (sum float64) {
-	for _, r := range rounds {
-		sum += of(r) / float64(len(rounds))
+// median returns 0 if there are no rounds.
+func median(rounds []round, of func(round) float64) float64 {
+	n := len(rounds)
+	if n == 0 {
+		return 0
 	}
-	return sum
+	values := make([]float64, n)
+	for i, r := range rounds {
+		values[i] = of(r)
+	}
+	slices.Sort(values)
+	return (values[(n-1)/2] + values[n/2]) / 2
 }
 
 func highest(rounds []round, of func(round) float64) (most float64) {
