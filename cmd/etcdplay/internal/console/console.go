@@ -5,6 +5,7 @@ package console
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	"golang.org/x/term"
 
@@ -38,6 +40,9 @@ type Console struct {
 	folds    bool            // a phase that has succeeded is shown as one line
 	input    *bufio.Reader   // of Stdin
 	line     chan answer     // gets the line that is being read; nil if none is
+
+	// endQuestion ends the wait for an answer. It holds nil while no question is open.
+	endQuestion *atomic.Pointer[context.CancelFunc]
 }
 
 // New returns the console for a command line. Colour, a live line and questions are only for a stream
@@ -49,6 +54,7 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 	}
 	has := func(flag string) bool { return slices.Contains(args, flag) || slices.Contains(args, flag+"=true") }
 	ui := &Console{Stdin: stdin, JSON: has("--json"), Nagios: has("--nagios"), input: bufio.NewReader(stdin)}
+	ui.endQuestion = new(atomic.Pointer[context.CancelFunc])
 	ui.Site = site.New(environ, ui)
 	ui.Site.Enter = os.Chdir
 	ui.Site.TakesSandbox = !ui.JSON && !ui.Nagios // a program would not notice that the answer is about a sandbox

@@ -63,6 +63,10 @@ func (ui *Console) askLine(ctx context.Context, text string) (string, error) {
 		ui.line = make(chan answer, 1)
 		go readLine(ui.input, ui.line)
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ui.endQuestion.Store(&cancel)
+	defer ui.endQuestion.Store(nil)
 	defer ui.Screen.Prompt(text)()
 	select {
 	case a := <-ui.line:
@@ -71,6 +75,13 @@ func (ui *Console) askLine(ctx context.Context, text string) (string, error) {
 	case <-ctx.Done():
 		ui.Screen.Tell("\n")
 		return "", runs.ErrInterrupted
+	}
+}
+
+// interruptQuestion makes an open question return runs.ErrInterrupted. Later questions are asked as usual.
+func (ui *Console) interruptQuestion() {
+	if end := ui.endQuestion.Load(); end != nil {
+		(*end)()
 	}
 }
 

@@ -15,7 +15,10 @@ import (
 func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operation.Plan) error {
 	reporter, show := ui.NewReporter(plan.Plan, op.Sources)
 	stop := ui.keepDrawing(reporter.Tick)
-	in.startRun(op.Stop)
+	in.startRun(func() {
+		op.Stop()
+		ui.interruptQuestion() // a task that waits for an answer would never finish
+	})
 	end, err := op.Run(in.Ctx, plan, show)
 	stop()
 	if p := plan.Plan; err == nil && p != nil && p.Headline.Text != "" && p.HasNothingToDo() { // the plan has scrolled away
