@@ -64,7 +64,7 @@ phase "remove" {
   description = "Stop the old member, remove it from the cluster, and keep its data. A healthy one may stay until the new one votes."
   on          = local.target
 
-  # The new member copies the data of the leader, and that of the old member may be the reason for its replacement.
+  # The new member copies the leader's data. The old member's data may be damaged, so it must not be the leader.
   task "etcd_move_leader" "step_down" {
     when      = local.can_add_first
     endpoints = local.endpoints

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// TestInstall installs the program by `go install`, as the README says, from a module proxy
+// TestInstall installs the program by `go install`, from a module proxy
 // and from a git repository, and holds that it then knows its version.
 func TestInstall(t *testing.T) {
 	conntest.SkipSlow(t, "compiles the program twice")

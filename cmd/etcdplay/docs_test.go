@@ -2,14 +2,14 @@ package main
 
 import (
 	"errors"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
-
-	"mvdan.cc/sh/v3/shell"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
@@ -19,7 +19,8 @@ import (
 // TestDocs types what the pages show, and compares every block of output. In a block, …
 // means text that is left out: alone on a line for any lines, within a line for the rest of a
 // word or a path. A block that begins with a comment with a file's name is that file, and one that
-// begins with addToInventory is added to the inventory of the sandbox.
+// begins with addToInventory is added to the inventory of the sandbox. One that begins with excerptOf quotes
+// a file of the repository. typeBlock describes answers, Ctrl-C and the second terminal.
 func TestDocs(t *testing.T) {
 	for _, page := range typedPages {
 		t.Run(page.path, func(t *testing.T) {
@@ -36,10 +37,13 @@ type typedPage struct {
 	commands int
 	// runShell also runs the page's sh blocks. Set it only if they need no real host and no terminal.
 	runShell bool
+	// inCheckout gives the reader the directory playbooks.
+	inCheckout bool
 }
 
 var typedPages = []typedPage{
-	{path: "README.md", commands: 6},
+	{path: "README.md", commands: 5, inCheckout: true},
+	{path: tutorial, commands: 19},
 	{path: "docs/cluster.md", commands: 6},
 	{path: "docs/jobs.md", commands: 8},
 	{path: "docs/emergency.md", commands: 6},
@@ -59,6 +63,8 @@ var typedPages = []typedPage{
 }
 
 const (
+	tutorial       = "docs/tutorial.md"
+	excerptOf      = "# from "
 	addToInventory = "# add to inventory.hcl\n"
 	// smallInventory takes the additions of a page that has no sandbox.
 	smallInventory = "inventory { language = 1 }\ncluster \"a\" { members = [\"a\"] }\nhost \"a\" { address = \"127.0.0.1\" }\n"
@@ -68,40 +74,29 @@ const (
 type newUser struct {
 	*testing.T
 	exe, home string
+	second    *typedCommand // what runs in the second terminal
 }
 
 // typePage follows one page from top to bottom.
 func typePage(t *testing.T, page typedPage) {
 	conntest.SkipSlow(t, "starts a sandbox and replaces a member")
-	r := newUser{T: t, exe: programtest.Program(t), home: t.TempDir()}
+	r := &newUser{T: t, exe: programtest.Program(t), home: t.TempDir()}
 	t.Cleanup(func() { r.run("sandbox", "down") })
+	r.prepare(page)
 	commands := 0
-	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(readPage(t, page.path), -1) {
-		language, block := m[1], m[2]
-		if language == "hcl" {
-			r.checkHCL(block)
-		}
-		if language == "sh" && page.runShell {
+	for language, block := range readBlocks(t, page.path) {
+		switch {
+		case language == "console":
+			commands += r.typeBlock(block)
+		case language == "sh" && page.runShell:
 			r.runShell(block)
-			continue
-		}
-		if language != "console" {
+		case strings.HasPrefix(block, excerptOf):
+			checkExcerpt(t, block)
+		case language == "hcl":
+			r.checkHCL(block)
 			r.save(block)
-			continue
-		}
-		for part := range strings.SplitSeq(strings.TrimPrefix(block, "$ "), "\n$ ") {
-			line, want, _ := strings.Cut(part, "\n")
-			words, err := shell.Fields(line, nil)
-			if err != nil || words[0] != "etcdplay" {
-				t.Fatalf("%s types %q: %v", page.path, line, err)
-			}
-			commands++
-			// A failure must be shown, so that … cannot hide it.
-			got, err := r.run(words[1:]...)
-			isShown := strings.Contains(want, "Error: ") || strings.Contains(want, "is at risk")
-			if !matcher(want).MatchString(steadily(got)) || err != nil && !isShown {
-				t.Fatalf("$ %s\ngives (%v)\n%s\nand %s says\n%s", line, err, got, page.path, want)
-			}
+		default:
+			r.save(block)
 		}
 	}
 	if commands < page.commands {
@@ -109,27 +104,87 @@ func typePage(t *testing.T, page typedPage) {
 	}
 }
 
-func (r newUser) run(args ...string) (string, error) {
+// TestExamplesShowOutput holds that each example shows something to look for, and that TestDocs types it.
+func TestExamplesShowOutput(t *testing.T) {
+	for _, page := range gitLines(t, "ls-files", "README.md", "docs/*.md") {
+		isTyped := slices.ContainsFunc(typedPages, func(p typedPage) bool { return p.path == page })
+		for language, block := range readBlocks(t, page) {
+			if language != "console" {
+				continue
+			}
+			if !isTyped {
+				t.Errorf("%s has a console block, but is not in typedPages", page)
+			}
+			for line, output := range splitCommands(block) {
+				isHidden := strings.Contains(output, "…") && strings.Trim(output, "… \n") == ""
+				if isHidden && !strings.HasPrefix(line, "etcdplay sandbox ") {
+					t.Errorf("%s: the output of %q is only …; show the lines that the reader should look for", page, line)
+				}
+			}
+		}
+	}
+}
+
+// readBlocks yields the language and the text of each fenced block of a page.
+func readBlocks(t *testing.T, page string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(readPage(t, page), -1) {
+			if !yield(m[1], m[2]) {
+				return
+			}
+		}
+	}
+}
+
+// prepare gives the reader the files that a page takes from elsewhere.
+func (r *newUser) prepare(page typedPage) {
+	if page.inCheckout {
+		if err := os.CopyFS(filepath.Join(r.home, "playbooks"), os.DirFS(filepath.Join(repository, "playbooks"))); err != nil {
+			r.Fatal(err)
+		}
+	}
+	if strings.Contains(readPage(r.T, page.path), "tutorial.md#write-keys") {
+		for _, block := range readBlocks(r.T, tutorial) {
+			if strings.HasPrefix(block, "# put.hcl\n") {
+				r.save(block)
+			}
+		}
+	}
+}
+
+// checkExcerpt holds that the file which a block names has the block's lines.
+func checkExcerpt(t *testing.T, block string) {
+	file, lines, _ := strings.Cut(strings.TrimPrefix(block, excerptOf), "\n")
+	if !matches("…\n"+lines+"…", readPage(t, file)) {
+		t.Errorf("%s does not have\n%s", file, lines)
+	}
+}
+
+func (r *newUser) run(args ...string) (string, error) {
 	return r.execute(r.exe, args...)
 }
 
 // runShell runs a block of shell commands, all of which must succeed.
-func (r newUser) runShell(block string) {
+func (r *newUser) runShell(block string) {
 	out, err := r.execute("sh", "-ec", block)
 	if err != nil {
 		r.Fatalf("%s\ngives (%v)\n%s", block, err, out)
 	}
 }
 
-func (r newUser) execute(binary string, args ...string) (string, error) {
-	command := exec.Command(binary, args...)
-	command.Env, command.Dir = []string{"HOME=" + r.home, "PATH=" + os.Getenv("PATH"), "USER=reader"}, r.home
-	out, err := command.CombinedOutput()
+func (r *newUser) execute(binary string, args ...string) (string, error) {
+	out, err := r.command(binary, args...).CombinedOutput()
 	return string(out), err
 }
 
+func (r *newUser) command(binary string, args ...string) *exec.Cmd {
+	command := exec.Command(binary, args...)
+	command.Env, command.Dir = []string{"HOME=" + r.home, "PATH=" + os.Getenv("PATH"), "USER=reader"}, r.home
+	return command
+}
+
 // checkHCL holds that a block is valid and formatted.
-func (r newUser) checkHCL(block string) {
+func (r *newUser) checkHCL(block string) {
 	path := filepath.Join(r.TempDir(), "block.hcl")
 	r.write(path, block)
 	if out, _ := r.run("fmt", "--check", path); out != "" {
@@ -148,7 +203,7 @@ func (r newUser) checkHCL(block string) {
 }
 
 // save puts a block where its first line says.
-func (r newUser) save(block string) {
+func (r *newUser) save(block string) {
 	if strings.HasPrefix(block, addToInventory) {
 		path := filepath.Join(r.home, ".local/state/etcdplay/sandboxes/demo/inventory.hcl")
 		if text, err := os.ReadFile(path); err == nil { // else the page has no sandbox
@@ -160,7 +215,7 @@ func (r newUser) save(block string) {
 	}
 }
 
-func (r newUser) write(path, text string) {
+func (r *newUser) write(path, text string) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
 		r.Fatal(err)
 	}
@@ -175,7 +230,13 @@ var unsteady = []struct {
 	{regexp.MustCompile(`127\.\d+\.\d+\.(\d)`), "ADDRESS.$1"},
 	{regexp.MustCompile(`"[0-9a-f]{12,16}"`), `"MEMBER"`},
 	{regexp.MustCompile(`\b\d+(\.\d+)?(ms|s)\b`), "TIME"},
-	{regexp.MustCompile(`[ \t]+\n`), "\n"},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:]+Z`), "DATE"},
+	{regexp.MustCompile(`DATE +(now|\d+ seconds?)`), "DATE AGE"},
+	// The widths of columns depend on their values.
+	{regexp.MustCompile(`[ \t]+`), " "},
+	{regexp.MustCompile(`(?m)^ | $`), ""},
+	// The tutorial explains this line once.
+	{regexp.MustCompile(`(?m)^Using sandbox demo on this machine.*\n`), ""},
 }
 
 func steadily(text string) string {
@@ -185,8 +246,10 @@ func steadily(text string) string {
 	return strings.TrimSpace(text)
 }
 
-func matcher(want string) *regexp.Regexp {
-	quoted := regexp.QuoteMeta(steadily(want))
-	quoted = regexp.MustCompile(`(?m)^( *)…$`).ReplaceAllString(quoted, `(?s:.*?)`)
-	return regexp.MustCompile(`\A` + strings.ReplaceAll(quoted, "…", `\S*`) + `\z`)
+// matches reports whether got is the text that a page shows as want.
+func matches(want, got string) bool {
+	pattern := regexp.QuoteMeta(steadily(want)) + "\n"
+	pattern = regexp.MustCompile(`(?m)^…\n`).ReplaceAllString(pattern, `(?:.*\n)*`)
+	pattern = strings.ReplaceAll(pattern, "…", `\S*`)
+	return regexp.MustCompile(`\A` + pattern + `\z`).MatchString(steadily(got) + "\n")
 }

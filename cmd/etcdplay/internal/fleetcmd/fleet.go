@@ -164,7 +164,7 @@ func (p *fleets) encodeRequest(req fleet.Request) (program string, text []byte, 
 		program, err = exec.LookPath(fleet.WorkerProgram)
 	}
 	if err != nil {
-		return "", nil, exit.Usagef("Archives and packages of etcdplay include it. With Go: go install github.com/etcdplay/etcdplay/cmd/etcdplay-fleet@latest",
+		return "", nil, exit.Usagef("Archives and packages of etcdplay include it. In a checkout, make build writes it to bin/.",
 			"Temporal needs the binary %s, which is neither in %s nor in PATH.", fleet.WorkerProgram, filepath.Dir(self))
 	}
 	// Each release has its own queue: its workers have the same playbooks inside, and the same workflows.

@@ -56,13 +56,7 @@ func TestPlaybooksPage(t *testing.T) {
 	ui := console.New(nil, strings.NewReader(""), io.Discard, io.Discard, nil)
 	var b strings.Builder
 	b.WriteString("# Shipped playbooks\n\n`etcdplay explain NAME` prints one entry of this page, and `etcdplay show NAME` the playbook itself.\n")
-	inner := purpose{title: "Called by other playbooks and by commands"}
-	for _, name := range site.ListShippedNames() {
-		if findJob(name).name == "" {
-			inner.jobs = append(inner.jobs, job{name: name})
-		}
-	}
-	for _, p := range append(slices.Clone(purposes), inner) {
+	for _, p := range append(slices.Clone(purposes), listParts()) {
 		b.WriteString("\n## " + p.title + "\n")
 		for _, j := range p.jobs {
 			pb, _, _, err := ui.Site.ReadPlaybook(site.ShippedDir + j.name)
@@ -87,6 +81,52 @@ func TestPlaybooksPage(t *testing.T) {
 		b.WriteString("    etcdplay show " + name + "\n")
 	}
 	holdPage(t, "docs/reference/playbooks.md", b.String())
+}
+
+// listParts returns the shipped playbooks that are not jobs.
+func listParts() purpose {
+	parts := purpose{title: "Called by other playbooks and by commands"}
+	for _, name := range site.ListShippedNames() {
+		if findJob(name).name == "" {
+			parts.jobs = append(parts.jobs, job{name: name})
+		}
+	}
+	return parts
+}
+
+// TestIndexPage holds playbooks/README.md to the catalog and the shipped playbooks.
+func TestIndexPage(t *testing.T) {
+	ui := console.New(nil, strings.NewReader(""), io.Discard, io.Discard, nil)
+	const head = "\n\n| playbook | purpose |\n|---|---|\n"
+	var b strings.Builder
+	row := func(name, text string) { b.WriteString("| [" + name + "](" + name + ".hcl) | " + cell(text) + " |\n") }
+	b.WriteString("# Playbooks\n\nThese files are built into etcdplay, so `etcdplay run NAME` works in any directory. To read one, begin with\n" +
+		"[replace-member](replace-member.hcl). The [reference](../docs/reference/playbooks.md) has all variables.\n\n## Jobs\n")
+	for _, p := range purposes {
+		b.WriteString("\n### " + p.title + head)
+		for _, j := range p.jobs {
+			row(j.name, j.summary)
+		}
+	}
+	b.WriteString("\n## Parts\n\nJobs and commands call these playbooks, often once for each member. Run one yourself only where the manual or a message says so." + head)
+	for _, j := range listParts().jobs {
+		pb, _, _, err := ui.Site.ReadPlaybook(site.ShippedDir + j.name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		row(j.name, pb.Header.Description)
+	}
+	b.WriteString(`
+## Directories
+
+| directory | content |
+|---|---|
+| [fragments](fragments) | tasks and variables that playbooks include |
+| [templates](templates) | configuration files that playbooks write |
+| [interface](interface) | the names that extensions can rely on |
+| [site-example](site-example) | a site's own inventory, playbooks and tests |
+`)
+	holdPage(t, "playbooks/README.md", b.String())
 }
 
 // TestTaskTypesPage holds docs/reference/task-types.md to what explain prints.
