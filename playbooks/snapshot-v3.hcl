@@ -20,6 +20,11 @@ variable "to_controller" {
 variable "backup_dir" {
   default     = "/var/lib/etcd_backup"
   description = "The directory to save snapshots in. If it is missing, it is created with access only for the user that writes the snapshot."
+
+  validation {
+    condition     = startswith(var.backup_dir, "/")
+    error_message = "The path must be absolute. Only with to_controller=true can it be relative to the current directory."
+  }
 }
 
 variable "try" {

@@ -3,6 +3,7 @@ package operation
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -10,12 +11,13 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/keyspace"
 )
 
 // PinSources returns values.Vars with absolute paths and times in the variables by which a shipped playbook names its
-// source. A run and a saved plan record these values, and so mean the same later and in another directory.
+// source or its local directory. A run and a saved plan record these values, and so mean the same later and in another directory.
 func PinSources(pb *hcl.Playbook, values hcl.Values, now time.Time) ([]string, error) {
 	vars := slices.Clone(values.Vars)
 	for name, typed := range ReadSources(pb, values) {
@@ -32,16 +34,44 @@ func PinSources(pb *hcl.Playbook, values hcl.Values, now time.Time) ([]string, e
 		if err != nil {
 			return nil, exit.Usagef("", "%s", exit.Sentence(err))
 		}
-		if pinned == typed {
-			continue
-		}
-		if i := findValue(vars, name); i >= 0 {
-			vars[i] = name + "=" + pinned
-		} else { // it is from a file or the environment
-			vars = append(vars, name+"="+pinned)
+		if pinned != typed {
+			vars = setValue(vars, name, pinned)
 		}
 	}
-	return vars, nil
+	return pinBackupDir(pb, values, vars)
+}
+
+// pinBackupDir makes the directory absolute in which snapshot-v3 saves a snapshot on this machine.
+func pinBackupDir(pb *hcl.Playbook, values hcl.Values, vars []string) ([]string, error) {
+	name := site.ShippedVariable(pb, "backup_dir")
+	if v := pb.Variable(name); v == nil || filepath.Base(v.File.Name) != "snapshot-v3.hcl" {
+		return vars, nil
+	}
+	inputs, _ := pb.Inputs(nil, values) // Bind reports wrong values
+	isLocal := slices.ContainsFunc(inputs, func(in engine.Input) bool {
+		return in.Name == site.ShippedVariable(pb, "to_controller") && in.Value.RawEquals(cty.True)
+	})
+	given := lists.Find(inputs, func(in engine.Input) bool { return in.Name == name && hasPlainText(in) })
+	if !isLocal || given == nil {
+		return vars, nil
+	}
+	dir := given.Value.AsString()
+	if filepath.IsAbs(dir) || strings.HasPrefix(dir, "~") { // the playbook refuses what the shell has not expanded
+		return vars, nil
+	}
+	if err := site.MakeAbsolute(&dir); err != nil {
+		return nil, err
+	}
+	return setValue(vars, name, dir), nil
+}
+
+// setValue replaces NAME=VALUE in vars, or adds it if the value is from a file or the environment.
+func setValue(vars []string, name, value string) []string {
+	if i := findValue(vars, name); i >= 0 {
+		vars[i] = name + "=" + value
+		return vars
+	}
+	return append(vars, name+"="+value)
 }
 
 // ReadSources returns those of the shipped variables at, from and snapshot that are set, by their names in pb. It leaves
