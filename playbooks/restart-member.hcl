@@ -4,6 +4,8 @@ playbook "restart-member" {
   description = "Restart etcd on one host, and wait until its member is healthy again. rolling-restart calls this playbook for each member."
 }
 
+headline { text = "restart the member on ${var.member.name}" }
+
 include "restart/options" {}
 
 phase "survey" {

@@ -36,6 +36,7 @@ etcdplay plan configure --detailed-exitcode`},
 		{name: "rolling-restart", summary: "restart the members, one at a time", Example: `etcdplay run rolling-restart
 etcdplay run rolling-restart --var members=etcd-1,etcd-2
 etcdplay run rolling-restart --var only_outdated=true`},
+		{name: "restart-member", summary: "restart one member", Example: `etcdplay run restart-member --var member=etcd-2`},
 		{name: "rolling-reboot", summary: "patch and reboot the hosts, one at a time", Example: `etcdplay run rolling-reboot
 etcdplay run rolling-reboot --var 'command=apt-get -y upgrade'`},
 		{name: "move-data", summary: "move the members' data to another directory or disk", Example: `etcdplay run move-data --var to=/mnt/ssd/etcd
@@ -68,6 +69,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 		{name: "provision-member", summary: "add a machine that does not exist yet", Example: `etcdplay run provision-member --var new=etcd-4 --var directory=/srv/provision`},
 		{name: "bootstrap", summary: "create a new cluster", Example: `etcdplay run bootstrap`},
 		{name: "prepare-host", summary: "install etcd and certificates ahead of time", Example: `etcdplay run prepare-host --var hosts=etcd-4`},
+		{name: "first-certificates", summary: "give new hosts their certificates", Example: `etcdplay run first-certificates --var hosts=etcd-4 --var ca_file=ca.pem --var ca_key_file=ca-key.pem`},
 		{name: "clear-package", summary: "remove the cluster that an etcd package creates", Example: `etcdplay run clear-package --var hosts=etcd-4`},
 	}},
 	{"Emergencies", []job{
