@@ -44,7 +44,7 @@ phase "evidence" {
   task "assert" "quorum_is_lost" {
     locked        = true
     condition     = !task.before.quorum
-    error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}."
+    error_message = "The cluster has a quorum (Q12): it is served by ${join(", ", task.before.serving)}. ${local.cluster_problems}."
   }
 
   include "data-parent" {}

@@ -166,7 +166,7 @@ func planSwitchTask(p engine.Planning, a switchArgs, s switchState) (engine.Plan
 		return engine.Planned{Needed: true, Summary: "put back the old " + names, Unknown: []string{"changed"}}, switchResults{}
 	}
 	planned := engine.Planned{
-		Needed: true, Summary: fmt.Sprintf("replace %s; old files stay as %s", names, startfile.KeptName("FILE", p.RunID)),
+		Needed: true, Summary: fmt.Sprintf("replace %s; any old files stay as %s", names, startfile.KeptName("FILE", p.RunID)),
 		Action: engine.Action{Do: "install new certificates on", Whom: p.Host},
 	}
 	if p.Unknown["files"] {

@@ -79,7 +79,7 @@ func TestDoesNotRun(t *testing.T) {
 	copy(broken[64+56:], []byte{0, 0, 0, 0}) // no instruction
 	write(t, source, string(broken))
 	_, _, err := run(t, program.Program(), newMachine(t, dir+"/etcd"), nil, install("3.6.16", source))
-	if err == nil || !strings.Contains(err.Error(), "the new program reports the version none, not 3.6.16; it was not installed") {
+	if err == nil || !strings.Contains(err.Error(), "the new binary reports the version none, not 3.6.16; it was not installed") {
 		t.Errorf("got %v", err)
 	}
 	if got := list(t, dir); !strings.HasPrefix(got, "/etcd 3.5.35\n") {

@@ -60,7 +60,7 @@ each prepare "$@"
 found=$(version "$r$program")
 if [ "$found" != "$etcd" ]; then
   is_script "$r$program" || "$r$program" --version 2>&1 >/dev/null | head -n 2 >&2
-  echo "the new program reports the version ${found:-none}, not $etcd; it was not installed" >&2
+  echo "the new binary reports the version ${found:-none}, not $etcd; it was not installed" >&2
   exit 3
 fi
 each replace "$@"

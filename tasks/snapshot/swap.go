@@ -190,11 +190,11 @@ func planSwap(p engine.Planning, a swapArgs, s swapState) (engine.Planned, swapR
 	}
 	planned := engine.Planned{
 		Needed: true, Summary: plans.ShowArg(p, "restored", a.Restored) + " -> " + live,
-		Details: []engine.Detail{{Name: "old data", Value: "-> " + aside}},
+		Details: []engine.Detail{{Name: "any old data", Value: "kept as " + aside}},
 		Action:  engine.Action{Do: "replace the data by the restored one on", Whom: p.Host},
 	}
 	if log, ok := a.logPlace(dir, p.RunID); ok && !p.Unknown["aside"] {
-		planned.Details = append(planned.Details, engine.Detail{Name: "old log", Value: fmt.Sprintf("%q -> %q", log.live, log.aside)})
+		planned.Details = append(planned.Details, engine.Detail{Name: "any old WAL", Value: fmt.Sprintf("%q -> %q", log.live, log.aside)})
 	}
 	if !p.Observed {
 		planned.Unknown = []string{"aside", "aside_log"}

@@ -37,7 +37,7 @@ task "assert" "is_voter" {
 task "assert" "quorum_is_lost" {
   locked        = true
   condition     = !task.before_health.quorum || var.even_if_healthy
-  error_message = "The cluster has a quorum (Q12): ${join(", ", task.before_health.healthy)} serve. Replace single members instead: data that is not on ${var.survivor.name} would be lost. To continue anyway, use --var even_if_healthy=true."
+  error_message = "The cluster has a quorum (Q12): it is served by ${join(", ", task.before_health.healthy)}. Replace single members instead: data that is not on ${var.survivor.name} would be lost. To continue anyway, use --var even_if_healthy=true."
 }
 
 task "etcd_settings" "settings" { on_all = local.reachable }
@@ -83,7 +83,7 @@ task "assert" "nobody_serves" {
   locked        = true
   when          = !var.even_if_healthy
   condition     = !task.left.quorum
-  error_message = "The cluster has a quorum (Q12): ${join(", ", task.left.serving)} serve."
+  error_message = "The cluster has a quorum (Q12): it is served by ${join(", ", task.left.serving)}."
 }
 
 task "etcd2_proxies" "proxies" { on_each = concat(local.reachable, var.proxy_hosts) }

@@ -29,7 +29,7 @@ include "recovery/hosts-answer" {}
 task "assert" "quorum_is_lost" {
   locked        = true
   condition     = !task.before.quorum || var.even_if_healthy
-  error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}. To restore the snapshot anyway, use --var even_if_healthy=true."
+  error_message = "The cluster has a quorum (Q12): it is served by ${join(", ", task.before.serving)}. ${local.cluster_problems}. To restore the snapshot anyway, use --var even_if_healthy=true."
 }
 
 include "data-parent" {}
