@@ -1,7 +1,6 @@
 package render
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
@@ -42,7 +41,7 @@ func (w *planWriter) foldCall() {
 	}
 	text := strings.TrimLeft(w.text.String()[c.from:], "\n")
 	_, c.tasks, _ = strings.Cut(text, "\n")
-	c.tasks = regexp.MustCompile(`\b`+regexp.QuoteMeta(key)+`\b`).ReplaceAllString(c.tasks, "\x00")
+	c.tasks = replaceWord(c.tasks, key, "\x00")
 	if c.tasks != w.shown.tasks || w.shown.key() == "" {
 		w.shown = c
 		return
@@ -50,7 +49,7 @@ func (w *planWriter) foldCall() {
 	w.text.Truncate(c.from)
 	w.position = c.at
 	if w.depth > c.entry.Depth || !w.begun {
-		w.writeLine("", "")
+		w.writeGap()
 	}
 	w.depth, w.begun = c.entry.Depth, true
 	w.writeLine("", w.taskLine(c.entry, w.faint("the same as for "+w.shown.key())))

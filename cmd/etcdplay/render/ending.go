@@ -66,11 +66,13 @@ func (r *Reporter) forgetRescued(phase string) {
 // not tolerate a failure.
 func (r *Reporter) summaryText(ev runs.Event) string {
 	var b strings.Builder
-	if len(r.outputs) > 0 {
+	if r.abridged != nil {
+		b.WriteString(r.abridged.unlisted.describe())
+	} else if len(r.outputs) > 0 {
 		b.WriteString("\n")
-		for _, o := range r.outputs {
-			b.WriteString(Output(o) + "\n")
-		}
+	}
+	for _, o := range r.outputs {
+		b.WriteString(Output(o) + "\n")
 	}
 	b.WriteString("\n")
 	p := r.Screen.Paint
@@ -130,7 +132,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		b.WriteString("\n" + r.Findings(ev.Diagnostics))
 	case len(r.failed) == 0 && ev.Status != runs.OK:
 		b.WriteString("\n" + r.Findings(engine.Diagnostics{{
-			Severity: engine.Error, Summary: "Run " + string(ev.Status), Detail: f.Cause, Subject: f.Subject, Task: f.Address,
+			Severity: engine.Error, Summary: "Run " + string(ev.Status), Detail: explainStatus(ev.Status, f.Cause), Subject: f.Subject, Task: f.Address,
 		}}))
 	}
 	findings := b.String()
@@ -168,11 +170,23 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		}
 		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
 		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {
-			fmt.Fprintf(&b, "      starts again with phase %q", r.phase)
+			remark := "      starts again with phase %q"
+			if r.Screen.Warn.Brief { // so that the whole line of the command can be copied
+				remark = "\n\n  The run then starts again with phase %q."
+			}
+			fmt.Fprintf(&b, remark, r.phase)
 		}
 		b.WriteString("\n")
 	}
 	return findings + r.Screen.Warn.Wrap(b.String())
+}
+
+// explainStatus returns the cause of an end, unless that would only repeat the title above it.
+func explainStatus(status runs.Status, cause string) string {
+	if cause == string(status) {
+		return ""
+	}
+	return cause
 }
 
 // describeRest says what became of the changes that the run had made before it stopped, without
@@ -201,7 +215,7 @@ func (r *Reporter) Failure(ev runs.Event) string {
 	where += ", " + spellSeconds(ev.Elapsed)
 	ds := ev.Diagnostics
 	if len(ds) == 0 {
-		ds = engine.Diagnostics{{Severity: engine.Error, Summary: "Task " + string(ev.Status), Detail: ev.Message}}
+		ds = engine.Diagnostics{{Severity: engine.Error, Summary: "Task " + string(ev.Status), Detail: explainStatus(ev.Status, ev.Message)}}
 	}
 	ds = slices.Clone(ds)
 	for i, d := range ds {

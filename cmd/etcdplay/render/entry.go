@@ -16,11 +16,20 @@ import (
 )
 
 // The columns of a task's line are marker, number, effect and name. Further lines about the
-// task are indented by beneath.
+// task are indented by beneath, or by briefBeneath, which leaves room for a path in 80 columns.
 const (
-	nameWidth = 28
-	beneath   = "                 "
+	nameWidth    = 28
+	beneath      = "                 "
+	briefBeneath = "      "
 )
+
+// detailMargin returns the indentation of the lines below a task's line.
+func (p Paint) detailMargin() string {
+	if p.Brief {
+		return briefBeneath
+	}
+	return beneath
+}
 
 // markerOf returns the sign at the beginning of a task's line.
 func markerOf(e *runs.Entry) string {
@@ -142,7 +151,7 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 			lines = append(lines, e.Diff.Action)
 		}
 		if e.Diff.Path != "" {
-			lines = append(lines, "  path = "+e.Diff.Path)
+			lines = p.appendPath(lines, e.Diff.Path)
 		}
 	}
 	lines = append(lines, formatDetails(e.Details)...)
@@ -150,7 +159,7 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 		lines = append(lines, p.diffLines(e.Diff)...)
 	}
 	for _, d := range e.Diffs {
-		lines = append(lines, "  path = "+d.Path)
+		lines = p.appendPath(lines, d.Path)
 		lines = append(lines, p.diffLines(&d)...)
 	}
 	if q := Quorum(e.Before, e.After); q != "" {
@@ -173,6 +182,14 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 		lines = append(lines, "waits for "+strings.Join(waitsInPlaybook(e), ", "))
 	}
 	return append(lines, e.Checks...)
+}
+
+// appendPath adds the path of a file that changes. In a brief plan, it follows a lone verb: "update /etc/default/etcd".
+func (p Paint) appendPath(lines []string, path string) []string {
+	if p.Brief && len(lines) == 1 && !strings.Contains(lines[0], " ") {
+		return []string{lines[0] + " " + path}
+	}
+	return append(lines, "  path = "+path)
 }
 
 // sourceOf says where a read's answer comes from, if not from the live cluster.

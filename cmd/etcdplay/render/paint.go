@@ -17,6 +17,8 @@ import (
 type Paint struct {
 	On      bool // use colour
 	Verbose bool // list every task of a plan and of a run, also those that only read
+	// Brief gives hosts with the same change one entry in a plan, and uses less space. Do not set it with Verbose.
+	Brief bool
 	// Width and Height are the terminal's, in cells and lines. With zero, as for a pipe, the lines of plans
 	// and runs are neither broken nor shortened.
 	Width, Height int

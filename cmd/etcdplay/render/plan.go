@@ -36,7 +36,8 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 	for _, c := range plan.Program.Changes {
 		w.writeLine("  ", Change(c))
 	}
-	listed := listedEntries(plan, p.Verbose)
+	listed := p.listedEntries(plan)
+	due := slices.Clone(listed)
 	for i := 0; i < len(plan.Entries); i++ {
 		e := &plan.Entries[i]
 		if e.Depth == 0 && !p.Verbose && len(plan.Failed) == 0 {
@@ -49,8 +50,13 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 		case n > 0:
 			w.writePhase(strings.Repeat("    ", e.Depth), e)
 			i += n
+		case listed[i] && !due[i]: // it shares an earlier entry
 		case listed[i]:
-			w.writeEntry(e)
+			if p.Brief {
+				e.Details = mergeHostDetails(plan.Program, e.Details)
+			}
+			shared := p.shareEntry(plan.Program, plan.Entries[i:], due[i:])
+			w.writeEntry(asOneTask(plan.Program, shared.rounds), shared.lines)
 			if p.Verbose && o != nil {
 				w.writeOutlook(e, o.Expected[i], o.Stops[i])
 			}
@@ -59,6 +65,9 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 		}
 	}
 	if len(plan.Failed) > 0 {
+		if p.Brief {
+			w.text.WriteString(countUnlisted(plan.Entries, listed).describe())
+		}
 		return p.Wrap(w.text.String())
 	}
 	w.foldCall()
@@ -69,13 +78,24 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 	if !p.Verbose {
 		outputs = slices.DeleteFunc(slices.Clone(outputs), isNullOutput)
 	}
+	if p.Brief {
+		outputs = slices.DeleteFunc(outputs, isUnknownOutput)
+	}
 	w.writeOutputs(outputs)
-	w.writeLine("", "")
+	w.writeGap()
 	counts := Counts(plan.Counts)
-	if slices.Contains(listed, false) {
-		counts += " --verbose lists all."
+	if n := countUnlisted(plan.Entries, listed).skipped; p.Brief && n > 0 {
+		counts += fmt.Sprintf(" %d skipped.", n)
+	}
+	const hint = " --verbose lists all."
+	takesLine := p.Brief && p.Width > 0 && len(counts+hint) > p.Width
+	if slices.Contains(listed, false) && !takesLine {
+		counts += hint
 	}
 	w.writeLine("", counts)
+	if warning := warnOfEvenSize(plan); warning != "" {
+		w.writeLine("", p.yellow("Warning:")+" "+warning)
+	}
 	if o != nil && p.Verbose && o.IfStopped != "" {
 		w.writeLine("", "")
 		w.writeLine("", strings.Join(breakLine(p.withoutSecrets(o.IfStopped), cmp.Or(p.Width, 100), 0), "\n"))
@@ -99,7 +119,8 @@ func (w *planWriter) writeOutlook(e *runs.Entry, x *planfile.Expected, stopped s
 
 // listedEntries reports which entries have a line of their own: all, or those that change
 // something, ask, or need attention, with the headings above them.
-func listedEntries(plan *runs.Plan, all bool) []bool {
+func (p Paint) listedEntries(plan *runs.Plan) []bool {
+	all := p.Verbose
 	listed := make([]bool, len(plan.Entries))
 	failing := len(plan.Entries) // the phase in which the run would stop is listed as a whole
 	if len(plan.Failed) > 0 {
@@ -120,8 +141,10 @@ func listedEntries(plan *runs.Plan, all bool) []bool {
 			calls[e.Depth], phases[e.Depth+1] = i+1, 0
 		}
 		switch {
-		case all, e.Open, e.Doubt != "", e.Others != "", i >= failing:
+		case all, e.Open, e.Doubt != "", e.Others != "":
 			listed[i] = true
+		case i >= failing:
+			listed[i] = !p.Brief || !isUneventful(e)
 		case e.Kind != runs.TaskEntry:
 			listed[i] = e.Owed || e.Closes
 		case e.Place == engine.InRescue && e.Perhaps: // only if its phase fails
@@ -138,6 +161,11 @@ func listedEntries(plan *runs.Plan, all bool) []bool {
 		}
 	}
 	return listed
+}
+
+// isUneventful reports whether an entry is skipped, or is a check that holds.
+func isUneventful(e *runs.Entry) bool {
+	return e.Skipped || (e.Role == engine.Assert && subjectOf(e) == "holds")
 }
 
 // readFromHosts says what the hosts have and the inventory does not state.
@@ -225,14 +253,21 @@ func (w *planWriter) writeLine(indent, s string) {
 	w.text.WriteByte('\n')
 }
 
-func (w *planWriter) writeEntry(e *runs.Entry) {
+// writeGap writes the blank line between two parts of a plan, unless the plan is brief.
+func (w *planWriter) writeGap() {
+	if !w.Brief {
+		w.writeLine("", "")
+	}
+}
+
+func (w *planWriter) writeEntry(e *runs.Entry, details []string) {
 	indent := strings.Repeat("    ", e.Depth)
 	if e.Kind == runs.PhaseEntry {
 		w.writePhase(indent, e)
 		return
 	}
 	if e.Depth < w.depth || !w.begun {
-		w.writeLine("", "")
+		w.writeGap()
 	}
 	if e.Place != w.places[e.Depth] {
 		switch e.Place {
@@ -248,8 +283,8 @@ func (w *planWriter) writeEntry(e *runs.Entry) {
 	}
 	w.depth, w.places[e.Depth], w.begun = e.Depth, e.Place, true
 	w.writeLine(indent, w.taskLine(e, subjectOf(e)))
-	for _, s := range w.detailLines(e) {
-		w.writeLine(indent+beneath, s)
+	for _, s := range details {
+		w.writeLine(indent+w.detailMargin(), s)
 	}
 }
 
@@ -268,10 +303,11 @@ func (w *planWriter) foldRescue(entries []runs.Entry) {
 func (w *planWriter) writePhase(indent string, e *runs.Entry) {
 	w.depth, w.places[e.Depth], w.begun = e.Depth, engine.InPhase, true
 	w.cleans = e.Owed || e.Closes
-	w.writeLine("", "")
 	if e.Name == "" {
+		w.writeLine("", "")
 		return
 	}
+	w.writeGap()
 	name := "Phase " + e.Name
 	switch {
 	case e.Skipped:
@@ -292,7 +328,7 @@ func (w *planWriter) writeOutputs(outs []runs.PlannedOutput) {
 	if len(outs) == 0 {
 		return
 	}
-	w.writeLine("", "")
+	w.writeGap()
 	for _, o := range outs {
 		w.writeLine("", Output(o))
 	}
@@ -300,6 +336,11 @@ func (w *planWriter) writeOutputs(outs []runs.PlannedOutput) {
 
 func isNullOutput(o runs.PlannedOutput) bool {
 	return !o.Sensitive && Value(o.Value, o.Waits) == "null"
+}
+
+// isUnknownOutput reports whether the plan knows nothing of an output.
+func isUnknownOutput(o runs.PlannedOutput) bool {
+	return !o.Sensitive && Value(o.Value, o.Waits) == After(o.Waits)
 }
 
 // isEmptyOutput reports whether an output is an empty list or map.

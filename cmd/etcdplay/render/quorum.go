@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -52,4 +54,20 @@ func Quorum(before, after *world.Budget) string {
 		}, true)
 	}
 	return strings.Join(parts, ", ")
+}
+
+// warnOfEvenSize returns a warning if the plan changes the number of voters to an even one. If the inventory has that
+// number, it has warned already.
+func warnOfEvenSize(plan *runs.Plan) string {
+	voters := plan.Before.Voters
+	for _, e := range plan.Entries {
+		if willChange(&e) && e.Place != engine.InRescue && e.After != nil {
+			voters = e.After.Voters
+		}
+	}
+	isNew := voters != plan.Before.Voters && voters != len(plan.Program.Cluster.Members)
+	if !isNew || voters == 0 || voters%2 == 1 {
+		return ""
+	}
+	return fmt.Sprintf("this leaves %d voters, which tolerate no more failures than %d.", voters, voters-1)
 }

@@ -52,6 +52,8 @@ type Reporter struct {
 	changes []change          // that the run has made; none of a phase whose rescue has changed something
 	undoes  bool              // the rescue that runs has changed something
 	folding folding
+
+	abridged *abridged // nil if every task is listed
 }
 
 // Event shows one event.
@@ -59,6 +61,7 @@ func (r *Reporter) Event(ev runs.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.Screen
+	r.releaseHeld(ev)
 	switch ev.Kind {
 	case runs.RunStart:
 		r.forgetProcess()
@@ -66,7 +69,7 @@ func (r *Reporter) Event(ev runs.Event) {
 	case runs.PhaseStart:
 		r.place = engine.InPhase
 		r.beginFolding(ev)
-		r.printOrFold(r.phaseHeading(ev))
+		r.printHeading(ev, r.phaseHeading(ev))
 		r.drawLive(ev.Time)
 	case runs.TaskStart:
 		r.startTask(ev)
@@ -76,18 +79,7 @@ func (r *Reporter) Event(ev runs.Event) {
 	case runs.TaskEnd:
 		r.endTask(ev)
 	case runs.PhaseEnd:
-		if ev.Status == runs.Rescued {
-			r.phase = ev.Phase // also where the operator stopped it, and no task failed
-			r.forgetRescued(ev.Address)
-		}
-		if r.foldPhase(ev) {
-			break
-		}
-		if ev.Status == runs.Skipped {
-			r.printOrFold(indentOf(ev.Address) + "  skipped\n")
-		} else if ev.Status != runs.OK {
-			r.printOrFold(fmt.Sprintf("%sPhase %s: %s\n", indentOf(ev.Address), ev.Phase, r.phaseStatus(ev)))
-		}
+		r.endPhase(ev)
 	case runs.Finding:
 		if ev.Status == runs.Rescued {
 			r.changes = slices.DeleteFunc(r.changes, func(c change) bool { return c.address == ev.Address })
@@ -108,6 +100,22 @@ func (r *Reporter) Event(ev runs.Event) {
 		s.Show()
 		s.Print(s.Paint.Wrap(r.summaryText(ev)) + s.Paint.carryOverText(ev.CarryOver))
 		s.Tell(r.failureText(ev))
+	}
+}
+
+func (r *Reporter) endPhase(ev runs.Event) {
+	if ev.Status == runs.Rescued {
+		r.phase = ev.Phase // also where the operator stopped it, and no task failed
+		r.forgetRescued(ev.Address)
+	}
+	r.dropHeading(ev.Address)
+	switch isFolded := r.foldPhase(ev); {
+	case isFolded, ev.Status == runs.OK:
+	case ev.Status != runs.Skipped:
+		r.printHeadings()
+		r.printOrFold(fmt.Sprintf("%sPhase %s: %s\n", indentOf(ev.Address), ev.Phase, r.phaseStatus(ev)))
+	case r.abridged == nil:
+		r.printOrFold(indentOf(ev.Address) + "  skipped\n")
 	}
 }
 
@@ -141,7 +149,7 @@ func (r *Reporter) phaseHeading(ev runs.Event) string {
 
 func (r *Reporter) findingText(ev runs.Event) string {
 	if len(ev.Diagnostics) == 0 {
-		return ev.Message + "\n"
+		return r.Screen.Warn.Wrap(ev.Message + "\n")
 	}
 	return r.Findings(ev.Diagnostics)
 }
@@ -177,6 +185,9 @@ func (r *Reporter) startTask(ev runs.Event) {
 	}
 	r.entries[ev.Address] = e
 	if e.Role == engine.Confirm { // the operator has to see what came before
+		if ev.Status != runs.Skipped {
+			r.printHeadings()
+		}
 		r.printFolded()
 	}
 	if e.Kind != runs.CallEntry {
@@ -189,10 +200,11 @@ func (r *Reporter) startTask(ev runs.Event) {
 	// The playbook's own tasks follow, so its line is a heading above them.
 	shown := *e
 	shown.Number = r.Numbers[ev.Address]
-	r.printOrFold(r.sectionHeading(ev) + indentOf(ev.Address) + r.Screen.Paint.taskLine(&shown, "") + "\n")
+	text := r.sectionHeading(ev) + indentOf(ev.Address) + r.Screen.Paint.taskLine(&shown, "") + "\n"
 	if e.Summary != "" {
-		r.printOrFold(indentOf(ev.Address) + beneath + e.Summary + "\n")
+		text += indentOf(ev.Address) + r.Screen.Paint.detailMargin() + e.Summary + "\n"
 	}
+	r.printHeading(ev, text)
 }
 
 // sectionHeading returns what is between a task and the one before it: a blank line, the
@@ -248,6 +260,7 @@ func (r *Reporter) endTask(ev runs.Event) {
 		}
 		r.undid[ev.Address] = e.Summary
 	}
+	r.dropHeading(ev.Address)
 	if e.Kind == runs.CallEntry && ev.Status == runs.OK {
 		return
 	}
@@ -255,20 +268,31 @@ func (r *Reporter) endTask(ev runs.Event) {
 	shown.Number = r.Numbers[ev.Address]
 	shown.Perhaps, shown.Needed = false, ev.How != runs.Already
 	shown.Skipped, shown.Recorded = ev.Status == runs.Skipped, ev.How == runs.Recorded
-	margin := indentOf(ev.Address)
-	if runs.IsHook(ev.Address) {
-		margin, shown.Name = indentOf(strings.TrimPrefix(r.part, "/")), ev.Address
+	ended := endedTask{&shown, ev, r.endLines(&shown, ev)}
+	if r.abridged != nil {
+		r.abridgeTask(ended)
+	} else {
+		r.printTask(ended)
 	}
-	var b strings.Builder
-	b.WriteString(r.sectionHeading(ev))
-	b.WriteString(margin + r.Screen.Paint.taskLine(&shown, r.describeEnd(&shown, ev)) + "\n")
-	for _, line := range r.endLines(&shown, ev) {
-		b.WriteString(margin + beneath + line + "\n")
-	}
-	r.printOrFold(b.String())
 	if r.folding.phase != "" {
 		r.drawLive(ev.Time)
 	}
+}
+
+// printTask prints the lines of a task, below its headings.
+func (r *Reporter) printTask(t endedTask) {
+	r.printHeadings()
+	p, margin := r.Screen.Paint, indentOf(t.end.Address)
+	if runs.IsHook(t.end.Address) {
+		margin, t.entry.Name = indentOf(strings.TrimPrefix(r.part, "/")), t.end.Address
+	}
+	var b strings.Builder
+	b.WriteString(r.sectionHeading(t.end))
+	b.WriteString(margin + p.taskLine(t.entry, r.describeEnd(t.entry, t.end)) + "\n")
+	for _, line := range t.lines {
+		b.WriteString(margin + p.detailMargin() + line + "\n")
+	}
+	r.printOrFold(b.String())
 }
 
 // describeEnd returns the end of a finished task's line: its subject and its result.
@@ -315,10 +339,11 @@ func (r *Reporter) describeEnd(e *runs.Entry, ev runs.Event) string {
 // subjectWidth is the width of a subject, so that the time after it still fits a terminal.
 func (r *Reporter) subjectWidth() int {
 	const widest, before, after = 34, len(beneath) + nameWidth + 1, len(" 1m00s ")
-	if r.Screen.Width == 0 {
+	width := cmp.Or(r.Screen.Width, r.Screen.Paint.Width)
+	if width == 0 {
 		return widest
 	}
-	return max(0, min(widest, r.Screen.Width-before-after))
+	return max(0, min(widest, width-before-after))
 }
 
 // endLines returns the lines below a finished task's line.
@@ -332,6 +357,8 @@ func (r *Reporter) endLines(e *runs.Entry, ev runs.Event) []string {
 		// The end of the run shows only the first failure.
 		lines = append(lines, ev.Message)
 	case e.Role == engine.Assert || e.Kind == runs.CallEntry:
+	case ev.Status == runs.OK && strings.Contains(ev.Message, "`"): // a command must not be cut
+		lines = append(lines, ev.Message)
 	case ev.Message != "":
 		lines = append(lines, runewidth.Truncate(ev.Message, messageWidth, "…"))
 	case e.Summary != "" && !e.ByModel && !e.Later:

@@ -66,7 +66,7 @@ func (p Paint) Wrap(text string) string {
 		switch {
 		case ansi.StringWidth(plain) <= p.Width, strings.HasPrefix(words, "etcdplay "):
 			continue
-		case hang > len(beneath) && (strings.HasPrefix(words, "+ ") || strings.HasPrefix(words, "- ")):
+		case p.isLineOfFile(hang, words):
 			continue
 		case taskLineStart.MatchString(plain):
 			line, hang = removePadding(line, hang+len(beneath)), hang+len(beneath)-2
@@ -74,6 +74,14 @@ func (p Paint) Wrap(text string) string {
 		lines[i] = strings.Join(breakLine(line, p.Width, hang), "\n")
 	}
 	return strings.Join(lines, "\n")
+}
+
+// isLineOfFile reports whether a line with this indentation is a part of a diff. The line of a destructive task also
+// begins with "- ", but never in the same column, because each call indents both by four.
+func (p Paint) isLineOfFile(indent int, words string) bool {
+	calls := indent - len(p.detailMargin()) - 2
+	hasSign := strings.HasPrefix(words, "+ ") || strings.HasPrefix(words, "- ")
+	return hasSign && calls >= 0 && calls%4 == 0
 }
 
 // taskLineStart matches marker, number and effect of a task's line.

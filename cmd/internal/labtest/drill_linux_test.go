@@ -181,7 +181,7 @@ func (l *lab) tryAtTerminal(args ...string) (screen string, asked int, err error
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	question := regexp.MustCompile(`Type (yes) to continue: |To continue, type ([^\n]*?): `)
+	question := regexp.MustCompile(`Type (yes) to continue: |To continue, type "([^\n]*?)": `)
 	for part := make([]byte, 4096); ; {
 		n, err := keyboard.Read(part)
 		if err != nil { // the program has ended

@@ -63,11 +63,12 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 	}
 	plain, verbose := ui.JSON || ui.Site.Env["TERM"] == "dumb", has("--verbose")
 	colour := !plain && ui.Site.Env["NO_COLOR"] == "" && !has("--no-color")
+	brief := !verbose && ui.Site.Scenario() == "" // a site's scenarios may expect the line of any task
 	ui.Screen = &render.Screen{
 		Out:   stdout,
 		Err:   stderr,
-		Paint: render.Paint{On: colour && IsTerminal(stdout), Verbose: verbose},
-		Warn:  render.Paint{On: colour && IsTerminal(stderr), Verbose: verbose},
+		Paint: render.Paint{On: colour && IsTerminal(stdout), Verbose: verbose, Brief: brief},
+		Warn:  render.Paint{On: colour && IsTerminal(stderr), Verbose: verbose, Brief: brief},
 		Live:  !plain && IsTerminal(stderr),
 	}
 	ui.Screen.Width, ui.Screen.Height = TerminalSize(stderr)
@@ -101,7 +102,11 @@ func (ui *Console) Scrub(clean func(string) string) { ui.Screen.Scrub(clean) }
 
 // Notice prints a sentence that is not a result; with --json as a record of type kind.
 func (ui *Console) Notice(kind, task, text string) {
-	ui.Remark(text+"\n", render.Record{Message: text, Type: kind, Task: task})
+	shown := text
+	if kind == "question" { // as if it had been asked; other notices may have a command without backquotes
+		shown = ui.Screen.Warn.Wrap(text)
+	}
+	ui.Remark(shown+"\n", render.Record{Message: text, Type: kind, Task: task})
 }
 
 // PrintText prints a result that is the text of name; with --json as a record of type kind.

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // Interrupts decides what Ctrl-C does. During planning and questions, nothing has been
@@ -54,12 +55,14 @@ func (in *Interrupts) handleSignal() {
 		in.cancel()
 	case in.count == 1:
 		in.stopRun()
-		in.screen.Tell("Interrupted. Finishing the current task, then running the cleanup tasks. Press Ctrl-C again to stop at once.\n")
+		in.tell("Interrupted. Finishing the current task, then running the cleanup tasks.\nPress Ctrl-C again to stop at once.")
 	default:
-		in.screen.Tell("Stopping at once. The remaining tasks are in the run journal; etcdplay resume continues.\n")
+		in.tell("Stopping at once. The remaining tasks are in the run journal; " + advice.Inline("resume") + " continues.")
 		in.cancel()
 	}
 }
+
+func (in *Interrupts) tell(text string) { in.screen.Tell(in.screen.Warn.Wrap(text) + "\n") }
 
 // startRun is called before the first change. stop lets the run end after its current task.
 func (in *Interrupts) startRun(stop func()) {

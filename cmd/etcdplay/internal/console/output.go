@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,7 @@ type textOutput struct {
 	screen    *render.Screen
 	width     int         // of messages; 0 means the usual one
 	separates atomic.Bool // a blank line precedes further findings
+	warned    sync.Map    // has the text of each warning that was printed
 }
 
 func (o *textOutput) Result(text string, _ ...render.Record) {
@@ -53,6 +55,7 @@ func (o *textOutput) Remark(text string, _ ...render.Record) {
 }
 
 func (o *textOutput) Findings(ds engine.Diagnostics, sources map[string][]byte) {
+	ds = o.abridgeWarnings(ds)
 	if len(ds) == 0 {
 		return
 	}
@@ -67,7 +70,11 @@ func (o *textOutput) formatFindings(ds engine.Diagnostics, sources map[string][]
 }
 
 func (o *textOutput) printPlan(plan *runs.Plan, title, origin string, outlook *planfile.Outlook) {
-	o.screen.Print(o.screen.Paint.Tasks(plan, title, outlook) + origin)
+	paint := o.screen.Paint
+	if origin != "" { // a saved plan is read for a review, so each host keeps its entry
+		paint.Brief = false
+	}
+	o.screen.Print(paint.Tasks(plan, title, outlook) + origin)
 	if len(plan.Failed) == 0 {
 		o.screen.Print(o.screen.Paint.Summary(plan, outlook))
 	}
@@ -80,7 +87,7 @@ func (o *textOutput) showEvents(r *render.Reporter, sources map[string][]byte) f
 		if !o.screen.Warn.Verbose {
 			ds = changeEach(ds, shortenFailure)
 		}
-		return o.formatFindings(ds, sources)
+		return o.formatFindings(o.abridgeWarnings(ds), sources)
 	}
 	return r.Event
 }

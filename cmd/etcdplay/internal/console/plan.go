@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
@@ -37,10 +38,25 @@ func (ui *Console) PrintPlan(plan *runs.Plan, title string, outlook *planfile.Ou
 	if ui.Site.Scenario() != "" { // as in a rehearsal, its commands are not run
 		plan.Identity.Rehearsal = true
 	}
+	if !ui.JSON && ui.Screen.Paint.Brief && plan.Program.File == site.ShippedDir+"schedule.hcl" {
+		plan.Entries = changeEach(plan.Entries, shortenTimerFile)
+	}
 	ui.printPlan(plan, title, "", outlook)
 	if len(plan.Failed) > 0 {
 		ui.Remark("\n")
 		ui.PrintRefusal(plan.Failed, sources)
+	}
+}
+
+// shortenTimerFile replaces the content of a new file of a timer by its length. These files are etcdplay's own scripts and
+// copies of the operator's files. The timer's units, and each change of an existing file, stay in full.
+func shortenTimerFile(e *runs.Entry) {
+	if e.Type != "file" || e.Diff == nil || e.Diff.Exists {
+		return
+	}
+	shown, _ := e.Diff.Changes()
+	if n := strings.Count(shown.After, "\n"); n > 1 {
+		e.Summary, e.Diff = fmt.Sprintf("create %s, with %d lines", e.Diff.Path, n), nil
 	}
 }
 

@@ -38,9 +38,12 @@ func (ui *Console) Confirm(ctx context.Context, question, declined string) error
 func (ui *Console) askTask(ctx context.Context, q runs.Question) (string, bool, error) {
 	q.Text = ui.Screen.Warn.Wrap(ui.Selection().Complete(q.Text))
 	if q.Typed != "" {
-		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo continue, type %s: ", q.Text, q.Typed))
+		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo continue, type \"%s\": ", q.Text, q.Typed))
 		if err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(typed)) && typed != q.Typed {
 			ui.Screen.Tell(fmt.Sprintf("That is not a confirmation: this step accepts only the exact text %q.\n", q.Typed))
+		}
+		if typed == `"`+q.Typed+`"` {
+			ui.Screen.Tell("That is not a confirmation: type the text without the quotes.\n")
 		}
 		return typed, typed == q.Typed, err
 	}

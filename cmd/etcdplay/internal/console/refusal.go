@@ -61,6 +61,8 @@ func shortenFailure(d *engine.Diagnostic) {
 		d.Summary, d.Subject, d.Values = "A check failed", nil, nil
 	case isShippedRefusal(d):
 		d.Subject = nil
+	case d.Detail == d.Summary+".": // "Interrupted", which is no fault of the source
+		d.Detail, d.Subject = "", nil
 	}
 }
 

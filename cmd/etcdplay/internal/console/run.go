@@ -14,6 +14,9 @@ import (
 // showRun runs the plan and shows its events. The error is how the run ended.
 func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operation.Plan) error {
 	reporter, show := ui.NewReporter(plan.Plan, op.Sources)
+	if ui.Screen.Paint.Brief && plan.Plan != nil {
+		reporter.Abridge(plan.Plan)
+	}
 	stop := ui.keepDrawing(reporter.Tick)
 	in.startRun(func() {
 		op.Stop()
@@ -29,7 +32,7 @@ func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operat
 		ui.offerEdit(in.Ctx, op, end.Inventory)
 	}
 	for _, sentence := range end.Timers {
-		ui.Remark("\n" + sentence + "\n") // the last record of a run stays its summary
+		ui.Remark("\n" + ui.Screen.Warn.Wrap(sentence) + "\n") // the last record of a run stays its summary
 	}
 	return err
 }

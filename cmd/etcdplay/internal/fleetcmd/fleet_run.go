@@ -289,7 +289,7 @@ func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
 			case s == syscall.SIGPIPE:
 			case ctx.Err() == nil:
 				stop()
-				p.ui.Screen.Tell("Interrupted. Finishing the runs in progress. Press Ctrl-C again to interrupt them too.\n")
+				p.ui.Screen.Tell("Interrupted. Finishing the runs in progress.\nPress Ctrl-C again to interrupt them too.\n")
 			case s != syscall.SIGHUP: // a terminal that closes may send two
 				runner.Interrupt()
 			}
