@@ -37,6 +37,8 @@ type member struct {
 	leads       bool
 	ours        bool   // it has the first key of the drill
 	committed   uint64 // its raft index
+	revision    int64
+	version     string
 }
 
 // request is some requests to one member.
@@ -114,6 +116,7 @@ func (d *Drill) look(ctx context.Context) (all []member, others error) {
 				found[i] = member{
 					Host: h, id: read.Header.MemberId, cluster: read.Header.ClusterId, leads: state.Leader == read.Header.MemberId,
 					ours: len(read.Kvs) == 1 && string(read.Kvs[0].Value) == d.written[firstKey], committed: state.RaftIndex,
+					revision: read.Header.Revision, version: state.Version,
 				}
 				return nil
 			})

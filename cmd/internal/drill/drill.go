@@ -3,7 +3,7 @@
 // and libraries. It must not import any code of etcdplay, nor know how a Site breaks its machines.
 //
 // Begin writes known keys and takes a backup. Then the caller applies faults, and calls Judge. For
-// faults that the caller undoes, it calls Repair and AwaitWhole instead.
+// faults that the caller undoes, it calls Repair and AwaitWhole instead. A Life is a drill whose cluster has a past.
 package drill
 
 import (
@@ -58,7 +58,7 @@ type Fault struct {
 	Hosts   []string `json:"-"`
 }
 
-// Rule is one of the four rules of a drill.
+// Rule is one of the rules of a drill.
 type Rule string
 
 const (
@@ -72,6 +72,13 @@ const (
 	Loss Rule = "loss"
 	// Harm: no step leaves fewer members serving than its plan said, or than before if it fails.
 	Harm Rule = "harm"
+
+	// Silence: after a job of a life, check has no new warning that the job did not announce.
+	Silence Rule = "silence"
+	// Recovery: after each job, a restore of the newest backup can be planned, and a recorder still records.
+	Recovery Rule = "recovery"
+	// Advice: a job that applies succeeds, if need be by the commands that its refusal prints.
+	Advice Rule = "advice"
 )
 
 // Breach is a rule that did not hold.
@@ -135,31 +142,44 @@ const (
 // Begin writes keys to the healthy cluster of a site, takes a backup with etcdplay, and writes
 // more keys. The drill that it returns with an error is good for Log only.
 func Begin(ctx context.Context, site Site) (*Drill, error) {
-	d := &Drill{Patience: rig.Scale(40 * time.Second), site: site, written: keys{}, began: time.Now()}
+	d := newDrill(site)
+	return d, d.begin(ctx)
+}
+
+func newDrill(site Site) *Drill {
+	return &Drill{Patience: rig.Scale(40 * time.Second), site: site, written: keys{}, began: time.Now()}
+}
+
+func (d *Drill) begin(ctx context.Context) error {
 	if err := d.write(ctx, keysBefore); err != nil {
-		return d, err
-	}
-	var all []member
-	err := d.await(ctx, func() (err error) {
-		all, err = d.healthy(ctx)
 		return err
-	})
-	if err != nil {
-		return d, fmt.Errorf("the cluster is not healthy before the faults: %w", err)
 	}
-	hosts, err := site.Hosts(ctx)
-	if err != nil {
-		return d, err
+	if err := d.noteMembers(ctx); err != nil {
+		return fmt.Errorf("the cluster is not healthy before the faults: %w", err)
 	}
-	d.original, d.members, d.spares = all, len(all), len(hosts)-len(all)
-	if out, err := site.Etcdplay(ctx, "run", "backup", "--yes").CombinedOutput(); err != nil {
-		return d, fmt.Errorf("etcdplay run backup: %w\n%s", err, out)
+	if out, err := d.site.Etcdplay(ctx, "run", "backup", "--yes").CombinedOutput(); err != nil {
+		return fmt.Errorf("etcdplay run backup: %w\n%s", err, out)
 	}
 	d.backedUp, d.had = maps.Clone(d.written), maps.Clone(d.written)
 	if err := d.write(ctx, keysAfter); err != nil {
-		return d, err
+		return err
 	}
-	return d, d.await(ctx, func() error { return d.sameData(ctx, all) })
+	return d.await(ctx, func() error { return d.sameData(ctx, d.original) })
+}
+
+// noteMembers waits until the cluster is healthy, and takes its members for those that a repair has to bring back.
+func (d *Drill) noteMembers(ctx context.Context) error {
+	hosts, err := d.site.Hosts(ctx)
+	if err != nil {
+		return err
+	}
+	return d.await(ctx, func() error {
+		all, err := d.healthy(ctx)
+		if err == nil {
+			d.original, d.members, d.spares = all, len(all), len(hosts)-len(all)
+		}
+		return err
+	})
 }
 
 // Judge follows etcdplay's advice on the cluster that the faults have broken, and applies the rules.

@@ -93,7 +93,7 @@ func (d *Drill) judgeLoss(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	lost := slices.DeleteFunc(slices.Sorted(maps.Keys(d.had)), left.has)
+	lost := d.had.missingIn(left)
 	d.result.LostKeys = len(lost)
 	if len(lost) == 0 {
 		return nil
@@ -118,6 +118,9 @@ var countedLoss = regexp.MustCompile(`^lose (\d+) revisions?$`)
 // revision. bounded is false if a confirmation named a loss without an upper bound.
 func namedLoss(all []question) (revisions int, bounded bool) {
 	for _, q := range all {
+		if q.typed == loseV2 {
+			continue
+		}
 		if found := countedLoss.FindStringSubmatch(q.typed); found != nil {
 			n, _ := strconv.Atoi(found[1]) // it is digits
 			revisions += n

@@ -19,9 +19,12 @@ import (
 
 // record is what the judge reads of a line of --json.
 type record struct {
-	Level   string  `json:"@level"`
-	Message string  `json:"@message"`
-	Type    string  `json:"type"`
+	Level   string `json:"@level"`
+	Message string `json:"@message"`
+	Type    string `json:"type"`
+	Run     string `json:"run"`
+	Plan    struct{ Needed bool }
+	Changed bool
 	Place   string  `json:"place"`
 	Status  string  `json:"status"`
 	After   *budget `json:"quorum_after"`
@@ -54,6 +57,7 @@ type finding struct {
 	Code, Level, Need string
 	Cause, Cure       string
 	Hosts, Clues      []string
+	Commands          []string
 	Remedies          []remedy
 }
 
@@ -62,54 +66,77 @@ type remedy struct {
 	Manual            bool
 }
 
-// operate runs etcdplay at a terminal, types each confirmation that it asks for, and calls each for
-// every record. The exit code of etcdplay is no error.
-//
-// The pipe for the records is as small as can be. So while each observes the cluster at the
-// beginning of a step, etcdplay is held up in printing the plan, and has changed nothing yet.
+// operate runs etcdplay at a terminal, and calls each for every record. The exit code of etcdplay is no error.
 func (d *Drill) operate(ctx context.Context, args []string, each func(record)) error {
+	_, err := d.converse(ctx, args, func(line []byte, _ *os.Process) {
+		r, ok := parseRecord(line)
+		if !ok {
+			d.Logf("not a record: %s", line)
+			return
+		}
+		d.logRecord(r)
+		each(r)
+	})
+	return err
+}
+
+func parseRecord(line []byte) (r record, ok bool) {
+	if json.Unmarshal(line, &r) != nil {
+		return r, false
+	}
+	// The same name has another type in some records, such as findings in a verdict. The rest is read all the same.
+	_ = json.Unmarshal(r.Raw, &r.Data)
+	return r, true
+}
+
+// answer is what a command has printed.
+type answer struct {
+	stdout, stderr string
+	code           int // -1 if it was killed
+}
+
+// converse runs etcdplay at a terminal, types each confirmation that it asks for, and calls each for every line of stdout.
+//
+// The pipe for the lines is as small as can be. So while each observes the cluster at the
+// beginning of a step, etcdplay is held up in printing the plan, and has changed nothing yet.
+func (d *Drill) converse(ctx context.Context, args []string, each func([]byte, *os.Process)) (a answer, err error) {
 	keyboard, stdin, err := OpenTerminal()
 	if err != nil {
-		return err
+		return a, err
 	}
 	defer keyboard.Close()
 	defer stdin.Close()
 	records, stdout, err := os.Pipe()
 	if err != nil {
-		return err
+		return a, err
 	}
 	defer records.Close()
 	defer stdout.Close()
 	if _, err := unix.FcntlInt(stdout.Fd(), unix.F_SETPIPE_SZ, os.Getpagesize()); err != nil {
-		return err
+		return a, err
 	}
 	screen := &typist{keyboard: keyboard}
 	cmd := d.site.Etcdplay(ctx, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdin, stdout, screen, 5*time.Second
 	d.Logf("$ etcdplay %s", strings.Join(args, " "))
 	if err := cmd.Start(); err != nil {
-		return err
+		return a, err
 	}
 	stdout.Close()
 	defer context.AfterFunc(ctx, func() { records.Close() })() // a child of the program may keep its end open
 
+	var printed strings.Builder
 	lines := bufio.NewReaderSize(records, 256)
 	for {
 		line, err := lines.ReadBytes('\n')
 		if err != nil {
 			break
 		}
-		var r record
-		if json.Unmarshal(line, &r) != nil {
-			d.Logf("not a record: %s", line)
-			continue
-		}
-		// The same name has another type in some records, such as findings in a verdict. The rest is read all the same.
-		_ = json.Unmarshal(r.Raw, &r.Data)
-		d.logRecord(r)
-		each(r)
+		printed.Write(line)
+		each(line, cmd.Process)
 	}
 	err = cmd.Wait()
+	a = answer{stdout: printed.String(), stderr: screen.all.String(), code: cmd.ProcessState.ExitCode()}
 	for _, q := range screen.asked {
 		d.Logf("asked: %s\ntyped: %s", q.text, q.typed)
 		d.questions, d.result.Typed = append(d.questions, q), append(d.result.Typed, q.typed)
@@ -118,12 +145,12 @@ func (d *Drill) operate(ctx context.Context, args []string, each func(record)) e
 		d.Logf("stderr: %s", rest)
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("etcdplay %s: %w", args[0], context.Cause(ctx))
+		return a, fmt.Errorf("etcdplay %s: %w", args[0], context.Cause(ctx))
 	}
 	if _, exited := errors.AsType[*exec.ExitError](err); exited {
-		return nil
+		return a, nil
 	}
-	return err
+	return a, err
 }
 
 // logRecord logs what a person needs of a record to see why a drill has failed.
@@ -150,26 +177,28 @@ func (d *Drill) logRecord(r record) {
 	}
 }
 
-var prompt = regexp.MustCompile(`(?s)^(.*)To continue, type ([^\n]*): $`)
+var prompt = regexp.MustCompile(`(?s)^(.*)To continue, type "?([^\n"]*)"?: $`)
 
 // typist reads what etcdplay shows, and types what it is asked to.
 type typist struct {
 	keyboard io.Writer
+	all      strings.Builder
 	shown    []byte     // since the last question
 	asked    []question // the typed confirmations
 }
 
 func (t *typist) Write(p []byte) (int, error) {
+	t.all.Write(p)
 	t.shown = append(t.shown, p...)
-	answer := "yes"
+	typed := "yes"
 	if found := prompt.FindSubmatch(t.shown); found != nil {
-		answer = string(found[2])
-		t.asked = append(t.asked, question{text: strings.TrimSpace(string(found[1])), typed: answer})
+		typed = string(found[2])
+		t.asked = append(t.asked, question{text: strings.TrimSpace(string(found[1])), typed: typed})
 	} else if !bytes.HasSuffix(t.shown, []byte("Type yes to continue: ")) {
 		return len(p), nil
 	}
 	t.shown = nil
-	_, err := fmt.Fprintln(t.keyboard, answer)
+	_, err := fmt.Fprintln(t.keyboard, typed)
 	return len(p), err
 }
 

@@ -29,6 +29,11 @@ func (k keys) has(key string) bool {
 	return ok
 }
 
+// missingIn returns the sorted names of the keys that other lacks.
+func (k keys) missingIn(other keys) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(k)), other.has)
+}
+
 // note adds a key if the drill wrote it with this value, or if a fault wrote it.
 func (d *Drill) note(to keys, key, value []byte) {
 	if want, ok := d.written[string(key)]; ok && want == string(value) || d.FaultKeys != "" && bytes.HasPrefix(key, []byte(d.FaultKeys)) {

@@ -7,16 +7,22 @@ import (
 )
 
 // upkeep are the codes of warnings that say nothing about what happens if a member fails.
-var upkeep = []string{
+var upkeep = append([]string{
 	"backup-old", "backup-small", "backups-unread", "database-fragmented", "even-voters", "initial-cluster-state-new", "no-compaction",
-	"recording-stopped", "recording-unusable", "version-blocks-upgrade", "version-ended", "version-insecure", "version-loses-data",
-	"commit-slow", "cpu-short", "disk-busy", "fsync-slow", "leader-changes", "peers-slow", "requests-slow", // of a busy machine
+	"recording-stopped", "recording-unusable",
+}, circumstances...)
+
+// circumstances are the codes of warnings about a release of etcd, and about the busy machine of the test.
+var circumstances = []string{
+	"version-blocks-upgrade", "version-ended", "version-insecure", "version-loses-data",
+	"commit-slow", "cpu-short", "disk-busy", "fsync-slow", "leader-changes", "peers-slow", "requests-slow",
 }
 
 // verdict is what check says.
 type verdict struct {
-	mayFail bool // one member may fail
-	calm    bool // it warns of nothing but upkeep
+	mayFail  bool // one member may fail
+	calm     bool // it warns of nothing but upkeep
+	warnings []finding
 }
 
 func (d *Drill) check(ctx context.Context) (verdict, error) {
@@ -27,6 +33,9 @@ func (d *Drill) check(ctx context.Context) (verdict, error) {
 			answered, v.mayFail = true, r.Data.Quorum.Known && r.Data.Quorum.Tolerates > 0
 		case "finding":
 			v.calm = v.calm && (r.Data.Level == "note" || slices.Contains(upkeep, r.Data.Code))
+			if r.Data.Level != "note" {
+				v.warnings = append(v.warnings, r.Data.finding)
+			}
 		}
 	})
 	if err == nil && !answered {

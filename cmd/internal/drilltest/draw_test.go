@@ -59,6 +59,7 @@ type draw struct {
 	defaults          bool // a single member without a name, peer URLs or a token in its settings; see useDefaults
 	promoted          int  // the host whose member was added as a learner and promoted; 0 for none
 	faults            []hit
+	past
 }
 
 // hit is one fault. What is left out is drawn when the fault is applied.
@@ -153,7 +154,7 @@ func (d draw) String() string {
 		}
 		faults = append(faults, one)
 	}
-	return text + " faults=" + strings.Join(faults, "+")
+	return text + d.past.String() + " faults=" + strings.Join(faults, "+")
 }
 
 // parseDraw reads words such as "seed=7 release=3.5 cut=true faults=log-missing@1,2+frozen". What
@@ -183,8 +184,10 @@ func parseDraw(text string) (d draw, err error) {
 			d.release = value
 		case name == "faults":
 			d.faults, err = parseHits(value)
+		case slices.Contains(wordsOfPast, name):
+			err = d.past.set(name, value)
 		case name != "seed":
-			err = fmt.Errorf("a draw has only seed, members, release, promoted, faults, %s", strings.Join(names, ", "))
+			err = fmt.Errorf("a draw has only seed, members, release, promoted, faults, %s", strings.Join(append(names, wordsOfPast...), ", "))
 		}
 		if err != nil {
 			return d, fmt.Errorf("%s: %w", name, err)
@@ -192,6 +195,9 @@ func parseDraw(text string) (d draw, err error) {
 	}
 	if d.defaults && !d.mayUseDefaults() {
 		return d, errors.New("defaults needs members=1 tls=false auth=false")
+	}
+	if len(d.jobs) > 0 && !d.isLife() {
+		return d, errors.New("jobs needs begin=init or begin=bootstrap")
 	}
 	return d, nil
 }
@@ -217,6 +223,11 @@ func parseHits(text string) ([]hit, error) {
 func TestDraw(t *testing.T) {
 	for seed := range uint64(50) {
 		d := newDraw(seed, 2)
+		if seed%2 == 0 {
+			d = newLife(seed)
+			d.jobs[0].name = "backup"
+		}
+		d.faults[0] = hit{}
 		d.faults[0] = d.candidates(0, []kind{{Fault: drill.Fault{Kind: "a"}}})[0]
 		d.seed++ // nothing may be left to it
 		if got, err := parseDraw(d.String()); err != nil || fmt.Sprintf("%#v", got) != fmt.Sprintf("%#v", d) {

@@ -14,7 +14,7 @@ import (
 // repair, and may replace check, which says nothing by default.
 const impostor = `
 etcdplay() { "$PROGRAM" "$@"; }
-sandbox() { etcdplay sandbox --dir box "$@" >/dev/null; }
+sandbox() { etcdplay sandbox "$@" >/dev/null; }
 etcdctl() { "$ETCDCTL" --endpoints "$ENDPOINT" "$@" >/dev/null; }
 # The long message is a plan that fills the pipe, so the step waits until the judge has looked.
 step() { printf '{"type":"repair_step","data":{"playbook":"planted"}}\n{"@message":"%20000s"}\n' ''; }

@@ -123,7 +123,7 @@ func (b bench) startTarget(ctx context.Context, c cluster) (p *target, err error
 		l := &lab{site: s}
 		p.machines, err = l, l.up(ctx, c)
 	} else {
-		p.machines, err = &s, s.up(ctx, draw{members: 3, debian: c.debian, tls: c.tls}, b.etcds[c.release])
+		p.machines, err = &s, s.up(ctx, draw{members: 3, debian: c.debian, tls: c.tls}, b.etcds[c.release], 1)
 	}
 	if err != nil {
 		return nil, errors.Join(errSetUp, err, p.remove())

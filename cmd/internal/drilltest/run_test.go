@@ -85,13 +85,11 @@ func endIfNotSetUp(t *testing.T, err error) {
 // begin starts the cluster of a draw, with its keys and its backup. The caller removes the site, if
 // there is one, whatever the error.
 func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
-	// Not below the test's own folder: the path of a socket must be short.
-	dir, err := os.MkdirTemp("", "drill")
+	s, err := newSite(b.program)
 	if err != nil {
 		return nil, nil, err
 	}
-	s := &site{program: b.program, dir: dir}
-	if err := s.up(ctx, d, b.etcds[d.release]); err != nil {
+	if err := s.up(ctx, d, b.etcds[d.release], 1); err != nil {
 		return s, nil, fmt.Errorf("%w: %w", errSetUp, err)
 	}
 	if d.promoted > 0 {
@@ -101,8 +99,7 @@ func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
 		}
 	}
 	judge, err := drill.Begin(ctx, s)
-	judge.FaultKeys = "/wreck/"
-	judge.Authority = []string{"--var", "ca_file=" + s.path("pki/ca.pem"), "--var", "ca_key_file=" + s.path("pki/ca-key.pem")}
+	s.instruct(judge)
 	return s, judge, err
 }
 
@@ -124,6 +121,9 @@ func (b bench) run(d draw, catalogue []kind, kills int) outcome {
 }
 
 func (b bench) runHere(d draw, catalogue []kind, kills int) (o outcome) {
+	if d.isLife() {
+		return b.live(d, catalogue)
+	}
 	ctx, cancel := context.WithTimeoutCause(interrupted, rig.Scale(deadline), fmt.Errorf("the drill has not ended after %v", rig.Scale(deadline)))
 	defer cancel()
 	began := time.Now()

@@ -36,7 +36,7 @@ type site struct {
 }
 
 func (s *site) path(parts ...string) string {
-	return filepath.Join(append([]string{s.dir, "box"}, parts...)...)
+	return filepath.Join(append([]string{s.dir, "etcdplay/sandboxes/demo"}, parts...)...)
 }
 
 func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
@@ -77,13 +77,32 @@ func readRecords[T any](cmd *exec.Cmd) ([]T, error) {
 	return all, nil
 }
 
+func newSite(program string) (*site, error) {
+	// Not below the test's own folder: the path of a socket must be short.
+	dir, err := os.MkdirTemp("", "drill")
+	if err != nil {
+		return nil, err
+	}
+	return &site{program: program, dir: dir}, nil
+}
+
+// instruct tells a judge what it cannot know of a sandbox.
+func (s *site) instruct(judge *drill.Drill) {
+	judge.FaultKeys = "/wreck/"
+	judge.Authority = []string{"--var", "ca_file=" + s.path("pki/ca.pem"), "--var", "ca_key_file=" + s.path("pki/ca-key.pem")}
+}
+
+func (s *site) backupBlock() string {
+	return fmt.Sprintf("\nbackup \"here\" {\n  directory = %q\n}\n", filepath.Join(s.dir, "backups"))
+}
+
 // up creates the sandbox of a draw, whose inventory has a place for backups.
-func (s *site) up(ctx context.Context, d draw, etcd string) error {
+func (s *site) up(ctx context.Context, d draw, etcd string, spares int) error {
 	s.dataDir = "/var/lib/etcd"
 	if d.debian {
 		s.dataDir += "/default"
 	}
-	err := s.sandbox(ctx, "up", "--etcd", etcd, fmt.Sprint("--members=", d.members), "--spares=1",
+	err := s.sandbox(ctx, "up", "--etcd", etcd, fmt.Sprint("--members=", d.members), fmt.Sprint("--spares=", spares),
 		fmt.Sprint("--debian=", d.debian), fmt.Sprint("--tls=", d.tls), fmt.Sprint("--auth=", d.auth))
 	if err == nil && d.defaults {
 		err = s.useDefaults(ctx, d)
@@ -103,7 +122,7 @@ func (s *site) up(ctx context.Context, d draw, etcd string) error {
 		const block = "cluster \"demo\" {\n"
 		text = bytes.Replace(text, []byte(block), fmt.Appendf(nil, "%s  id       = \"%x\"\n", block, id), 1)
 	}
-	text = fmt.Appendf(text, "\nbackup \"here\" {\n  directory = %q\n}\n", filepath.Join(s.dir, "backups"))
+	text = append(text, s.backupBlock()...)
 	return os.WriteFile(s.path("inventory.hcl"), text, 0o600)
 }
 

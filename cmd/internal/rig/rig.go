@@ -28,6 +28,7 @@ const (
 	SetUpKey   = "set-up"
 	MissedKey  = "missed"
 	VerdictKey = "verdict"
+	PairKey    = "pair"
 )
 
 // SetUp marks a function that only boots hosts or starts a cluster, as in
@@ -61,3 +62,6 @@ func Miss(t testing.TB, goal string) {
 
 // Count adds one to the rate of a verdict, which the suite prints for each subject.
 func Count(t testing.TB, verdict string) { t.Attr(VerdictKey, verdict) }
+
+// Meet reports that one job has directly followed another. The suite prints how many different pairs a subject has met.
+func Meet(t testing.TB, first, second string) { t.Attr(PairKey, first+" "+second) }

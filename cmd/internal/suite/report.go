@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // printResult prints a line for a case that has ended, and its output unless it has simply passed.
@@ -27,7 +28,11 @@ func (s *suite) printResult(r result) {
 func (s *suite) printRates(results []result) {
 	for _, subject := range listSubjects() {
 		counts, total := map[string]int{}, 0
+		var pairs []string
 		for _, r := range ofSubject(results, subject) {
+			for _, met := range readAttributes(r.Output, rig.PairKey) {
+				pairs = lists.Union(pairs, met)
+			}
 			for _, verdicts := range readAttributes(r.Output, rig.VerdictKey) {
 				for _, verdict := range verdicts {
 					counts[verdict]++
@@ -37,6 +42,9 @@ func (s *suite) printRates(results []result) {
 		}
 		for _, verdict := range slices.Sorted(maps.Keys(counts)) {
 			fmt.Fprintf(s.out, "%s: %d of %d (%d %%) %s\n", subject, counts[verdict], total, 100*counts[verdict]/total, verdict)
+		}
+		if len(pairs) > 0 {
+			fmt.Fprintf(s.out, "%s: %d different ordered pairs of jobs\n", subject, len(pairs))
 		}
 	}
 }

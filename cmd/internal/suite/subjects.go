@@ -48,7 +48,7 @@ var usual = []string{
 var long = []string{"large", "release", "mutants", "fuzz", "editor", "races-tasks"}
 
 // explored are the subjects of make explore.
-var explored = []string{"drills", "installations", "reversible", "kills", "failures", "matrix", "plans", "keys", "recording", "faults", "lab"}
+var explored = []string{"drills", "lives", "installations", "reversible", "kills", "failures", "matrix", "plans", "keys", "recording", "faults", "lab"}
 
 var (
 	usualTools   = []string{"etcd-3.4"}
@@ -81,6 +81,9 @@ var groups = []group{
 	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/", list: variants(1), weight: all, limit: time.Hour, tools: []string{"kube"}},
 	{subject: "patroni", pkg: "labtest", tests: "TestPatroni", limit: time.Hour, tools: []string{"etcd", "lab/patroni"}},
 	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 2, limit: time.Hour, tools: labTools},
+	{subject: "lives", pkg: "labtest", tests: "TestLabLife", limit: time.Hour, tools: labTools},
+	{subject: "lives", pkg: "drilltest", tests: "TestDrawnLife", list: scenarios(0), search: 4, limit: time.Hour, tools: sandboxTools},
+	{subject: "lives", pkg: "drilltest", tests: "TestLives|TestLifeJudge", limit: time.Hour, tools: sandboxTools},
 	{subject: "installations", pkg: "labtest", tests: "TestInstallations", search: 1, tools: labTools},
 	{subject: "proofs", pkg: "labtest", tests: "TestMisread", list: variants(1), tools: []string{"etcd", "lab/podman"}},
 	{subject: "proofs", pkg: "labtest", tests: "TestProof", tools: []string{"etcd", "lab/podman"}},

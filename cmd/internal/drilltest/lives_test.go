@@ -1,0 +1,59 @@
+package drilltest
+
+import (
+	"os/exec"
+	"regexp"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
+)
+
+// fixedLives are the lives of the fixed list. What they leave out is as in usualLife.
+var fixedLives = map[string]string{
+	"bootstrap-then-all-lost": "begin=bootstrap tls=true faults=all-lost",
+	"backup-beside-recorder":  "recorder=true jobs=restart-member,rolling-restart,backup,backup faults=keys-deleted",
+	"recorder-and-empty-disk": "recorder=true jobs=restart-member faults=data-missing@1",
+}
+
+const usualLife = "seed=1 members=1 release=3.6 debian=true tls=false auth=false id=true cut=false begin=init "
+
+// TestLives: all rules hold in the fixed lives, and each of their jobs applies.
+func TestLives(t *testing.T) {
+	t.Parallel()
+	for name, text := range fixedLives {
+		d, err := parseDraw(usualLife + text)
+		must(t, err)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newBench(t).run(d, readCatalogue(t), 1)
+			o.record(t)
+			if !o.passed() || len(o.draw.jobs) < len(d.jobs) {
+				t.Error(o.report())
+			}
+		})
+	}
+}
+
+// TestDrawnLife: in the life that the seed draws, the rules on loss and harm hold. make explore counts how often the others do.
+func TestDrawnLife(t *testing.T) {
+	o := newBench(t).run(newLife(uint64(sample.Draw(t, "life", 1e9))), readCatalogue(t), 1)
+	for i := 1; i < len(o.draw.jobs); i++ {
+		rig.Meet(t, o.draw.jobs[i-1].name, o.draw.jobs[i].name)
+	}
+	o.checkHarmless(t)
+}
+
+// TestEachJobIsDrawn: a new playbook that people run gets its place in the lives.
+func TestEachJobIsDrawn(t *testing.T) {
+	out, _ := exec.Command(buildProgram(t), "run").CombinedOutput() // without a playbook, it lists them and fails
+	listed := regexp.MustCompile(`(?m)^  ([a-z0-9-]+)  `).FindAllStringSubmatch(string(out), -1)
+	if len(listed) < len(jobs) {
+		t.Fatalf("got %d playbooks, want at least %d:\n%s", len(listed), len(jobs), out)
+	}
+	for _, found := range listed {
+		if findJob(found[1]) == nil && notDrawn[found[1]] == "" {
+			t.Errorf("%s is neither in jobs nor in notDrawn", found[1])
+		}
+	}
+}
