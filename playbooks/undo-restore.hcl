@@ -62,6 +62,11 @@ locals {
   ways_on = (
     local.is_automatic
     ? "To continue with the restored cluster, fix the cause and run `etcdplay resume ${run.id}`. To return to the old cluster, run ${local.command}, which needs all hosts, and asks before it gives up any write."
+    : local.next_step
+  )
+  next_step = (
+    task.found.instead != ""
+    ? task.found.instead
     : "Start a new run once that is resolved. List a host that is permanently lost in the variable lost."
   )
 }
@@ -178,8 +183,15 @@ phase "start_old" {
 
 output "cluster_id" {
   value       = task.found.old_cluster_id
-  description = "The ID of the old cluster, hex. If you have changed id and token in the inventory since the restore, change them back."
+  description = "The ID of the old cluster, hex."
 }
+
+output "token" {
+  value       = task.found.old_token
+  description = "The token of the old cluster; empty if an earlier release has made the restore."
+}
+
+output "inventory_members" { value = local.goes_back ? cluster.members[*].name : null }
 
 output "new_data" {
   value       = distinct([for u in task.undo : u.kept_data if u.kept_data != null])

@@ -44,6 +44,7 @@ type Marker struct {
 	MemberID       string   `json:"member_id"`
 	Revision       int64    `json:"revision"`          // after the bump; not compared
 	WALDir         string   `json:"wal_dir,omitempty"` // where the member will have its log, if not in member/wal
+	Path           string   `json:"path,omitempty"`    // where the directory was made; not compared, and "" from earlier releases
 }
 
 const markerFormat = 1
@@ -51,6 +52,7 @@ const markerFormat = 1
 // sameRequest reports whether both markers are of restores with the same arguments.
 func (m Marker) sameRequest(o Marker) bool {
 	m.Revision, o.Revision = 0, 0
+	m.Path, o.Path = "", ""
 	equal := slices.Equal(m.PeerURLs, o.PeerURLs)
 	m.PeerURLs, o.PeerURLs = nil, nil
 	return equal && m.Format == markerFormat && m.Format == o.Format && fmt.Sprint(m) == fmt.Sprint(o)

@@ -64,6 +64,11 @@ type restorePoint struct {
 	Revision  int64    `json:"revision"`
 	Lost      []string `json:"lost"`
 
+	// These are empty in the restore points of earlier releases.
+	Token    string              `json:"token,omitempty"`
+	PeerURLs map[string][]string `json:"peer_urls,omitempty"` // of the inventory's members, by host
+	Version  string              `json:"version,omitempty"`   // of this member, if it served
+
 	Data        string `json:"data"` // the directory that is replaced: the data directory, or member in it
 	HadData     bool   `json:"had_data"`
 	DataCluster string `json:"data_cluster"` // the cluster ID in that data; "" if it was not readable
@@ -143,6 +148,7 @@ func observePoint(ctx context.Context, l engine.Look, a pointArgs) (s pointState
 func (a pointArgs) describeHost(ctx context.Context, l engine.Look) (restorePoint, error) {
 	dir := l.Cluster.DataDir
 	p := restorePoint{Format: pointFormat, ClusterID: a.ClusterID, Lost: a.Lost, Data: dir, WALDir: ptr.Or(a.WALDir, "")}
+	p.Token, p.PeerURLs = l.Cluster.Token, listPeerURLs(l.Cluster, a.Lost)
 	member := path.Join(dir, "member")
 	found, err := statPaths(ctx, l.Host, dir, member, ptr.Or(a.WALDir, path.Join(member, "wal")))
 	if err != nil {
@@ -190,6 +196,7 @@ func applyPoint(ctx context.Context, h engine.Hands, a pointArgs, s pointState) 
 	cluster := survey.Cluster(ctx, h.Look, endpointsWithout(h.Cluster, a.Lost))
 	if m := cluster.OnHost(h.Host.Name()); m != nil && m.Health == world.Healthy {
 		s.now.Running, s.now.Serving, s.now.Revision = true, true, m.Revision
+		s.now.Version = m.Version
 	}
 	if err := preserve.SaveAll(ctx, h.Host, r.Originals, pathsOf(s.now.Files)); err != nil {
 		return r, err

@@ -123,7 +123,7 @@ func (a restoreArgs) expectedMarker(run string, s restoreState) Marker {
 	return Marker{
 		Format: markerFormat, Run: run, Snapshot: a.Snapshot, Size: s.Snapshot.Size, Sum: s.Sum, Name: a.Name,
 		PeerURLs: a.PeerURLs, InitialCluster: a.InitialCluster, Token: a.Token, RevisionBump: a.bumpOrZero(),
-		ClusterID: cluster, MemberID: member, WALDir: ptr.Or(a.WALDir, ""),
+		ClusterID: cluster, MemberID: member, WALDir: ptr.Or(a.WALDir, ""), Path: a.DataDir,
 	}
 }
 

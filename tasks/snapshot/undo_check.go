@@ -42,10 +42,12 @@ type undoCheckResults struct {
 	LockedOut bool     `play:"locked_out" doc:"Whether all restored members run and have had a leader, but refuse the inventory's credentials."`
 	Problems  []string `play:"problems" doc:"Why the old cluster cannot be brought back, such as a host that does not answer."`
 	Writes    []string `play:"writes" doc:"For each host, the evidence that clients have written to the restored cluster, or why that cannot be ruled out."`
+	Instead   string   `play:"instead" doc:"If a later job keeps the old cluster from returning: how to restore its data into the present one. Otherwise empty."`
 	Running   []string `play:"running" doc:"The hosts on which etcd runs now."`
 	Unmasked  []string `play:"unmasked" doc:"The hosts on which etcd is not masked now."`
 
 	OldClusterID string   `play:"old_cluster_id" doc:"The ID of the old cluster, hex; empty if no restore point was read."`
+	OldToken     string   `play:"old_token" doc:"The token that the inventory had for the old cluster; empty if it is not known."`
 	OldRevision  int64    `play:"old_revision" doc:"The revision of the old cluster shortly before it was stopped."`
 	OldUnmasked  []string `play:"old_unmasked" doc:"The hosts on which etcd was not masked before the restore."`
 	OldRunning   []string `play:"old_running" doc:"The hosts on which etcd ran before the restore."`
@@ -84,6 +86,13 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (undo
 	for _, h := range hosts {
 		r.OldClusterID = cmp.Or(r.OldClusterID, h.point.ClusterID)
 		r.OldRevision = max(r.OldRevision, h.point.Revision)
+		r.OldToken = cmp.Or(r.OldToken, h.point.Token)
+	}
+	if l.RunID == a.Run { // no other job has run since
+		return r, nil
+	}
+	if change := hosts.findLaterChange(l.Cluster, &cluster, a); change != "" {
+		r.Problems, r.Instead = []string{change + " since the restore"}, hosts.adviseRestore(ctx, l, a)
 	}
 	return r, nil
 }

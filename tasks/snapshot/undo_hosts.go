@@ -159,9 +159,12 @@ func (h *restoredHost) readAll(ctx context.Context, l engine.Look, run string) (
 // readFiles reads the restore point, the settings and the directories on the host of l.
 func (h *restoredHost) readFiles(ctx context.Context, l engine.Look, run string) (err error) {
 	dir := l.Cluster.DataDir
+	if h.marker, _, err = readMarker(ctx, l.Host, dir); err != nil {
+		return err
+	}
 	h.point, err = readPoint(ctx, l.Host, dir, run)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s does not exist, because that run has not stopped a serving cluster, or was purged", pointPath(dir, run))
+		return fmt.Errorf("%s does not exist: that run has not stopped a serving member there, or was purged, or the data was moved since", pointPath(dir, run))
 	}
 	if err != nil {
 		return err
@@ -173,9 +176,6 @@ func (h *restoredHost) readFiles(ctx context.Context, l engine.Look, run string)
 		if h.wal, err = readSwappedDir(ctx, l, h.point.WALDir, run); err != nil {
 			return err
 		}
-	}
-	if h.marker, _, err = readMarker(ctx, l.Host, dir); err != nil {
-		return err
 	}
 	c, err := etcdunit.ReadConfiguration(ctx, l.Host, l.Cluster.Unit, l.Cluster.Dropin)
 	if err != nil {
