@@ -63,3 +63,8 @@ output "inventory" {
   value       = length(local.stated) == 0 ? null : "Correct the inventory now: write data_dir = \"${local.to}\" in ${local.blocks}."
   description = "What to change in the inventory; null if it does not state the old directory."
 }
+
+output "inventory_data_dirs" {
+  value       = length(local.stated) == 0 ? null : { for h in local.hosts : h.name => local.to }
+  description = "The data directories from now on, by host; null if the inventory needs no correction."
+}

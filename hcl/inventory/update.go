@@ -22,9 +22,10 @@ type Facts struct {
 	// URLs say whose an endpoint is.
 	Before, After []engine.HostSpec
 
-	TLS   *engine.TLS // the paths of this machine are absolute
-	Auth  *engine.Auth
-	Hosts map[string]engine.MemberSpec // URLs and certificate files, by the name of the host
+	TLS      *engine.TLS // the paths of this machine are absolute
+	Auth     *engine.Auth
+	Hosts    map[string]engine.MemberSpec // URLs and certificate files, by the name of the host
+	DataDirs map[string]string            // by the name of the host
 
 	// Created is the cluster as the run has created it; nil if it existed before. The inventory then also gets
 	// the values that it has left to the hosts.
@@ -92,6 +93,8 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			fix.old, fix.Values = []string{c.stated.ID}, []string{f.ID}
 		case a.Name == "token" && f.Token != "":
 			fix.old, fix.Values = []string{c.stated.Token}, []string{f.Token}
+		case a.Name == "data_dir" && f.commonDataDir() != "":
+			fix.old, fix.Values = []string{c.stated.DataDir}, []string{f.commonDataDir()}
 		case a.Name == "scheme" && f.TLS != nil:
 			fix.old, fix.Values = []string{c.stated.Scheme}, []string{"https"}
 		case a.Name == "members" && f.Members != nil:
@@ -104,7 +107,8 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			found = append(found, fix)
 		}
 	}
-	return c.block.TypeRange.Filename, slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), inv.correctHosts(c, f), inv.addToMembers(c, f))
+	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f))
+	return c.block.TypeRange.Filename, slices.Concat(found, inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f))
 }
 
 // inOrderOf returns the values of now in the places that they have in old. New ones take the places

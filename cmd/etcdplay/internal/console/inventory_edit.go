@@ -60,6 +60,8 @@ func describeCause(e *operation.InventoryEdit) string {
 		return "The cluster has a new ID."
 	case has("token"):
 		return "The cluster has a new token."
+	case has("data_dir"):
+		return "The data has moved."
 	case has("auth"):
 		return "The cluster requires authentication."
 	case has("tls"), has("server_tls"), has("scheme"):

@@ -89,7 +89,8 @@ func summarize(corrections []inventory.Correction) string {
 // readObserved returns what the outputs say about the cluster. A playbook names the members in
 // inventory_members. Only then cluster_id and token count: other playbooks may mean anything by them.
 // One that moves members has the client URLs that their hosts had in old_client_urls. One that changes how
-// the cluster is reached has inventory_tls, inventory_auth or inventory_hosts. One that creates it has inventory_created.
+// the cluster is reached has inventory_tls, inventory_auth or inventory_hosts. One that creates it has inventory_created,
+// and one that moves its data has inventory_data_dirs.
 func readObserved(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
 	outputs = withShippedOutputs(p, outputs)
 	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
@@ -105,7 +106,12 @@ func readObserved(p *engine.Program, outputs map[string]cty.Value) inventory.Fac
 		}
 	}
 	f.TLS, f.Auth, f.Hosts = tlsOf(outputs[outputTLS]), authOf(outputs[outputAuth]), membersOf(outputs["inventory_hosts"])
-	if f.Members == nil && (f.TLS != nil || f.Auth != nil || len(f.Hosts) > 0) {
+	f.DataDirs = map[string]string{}
+	for host, dir := range attributesOf(outputs["inventory_data_dirs"]) {
+		f.DataDirs[host] = stringOf(dir)
+	}
+	changesHosts := len(f.Hosts) > 0 || len(f.DataDirs) > 0
+	if f.Members == nil && (f.TLS != nil || f.Auth != nil || changesHosts) {
 		f.Members, f.ID, f.Token = p.Cluster.Members, "", ""
 	}
 	if isTrue(outputs["inventory_created"]) {
