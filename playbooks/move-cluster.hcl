@@ -221,7 +221,7 @@ phase "survey" {
 
   task "assert" "certificates_join" {
     condition     = length(local.bad_certificates) == 0
-    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates. With a certificates block in the inventory, missing ones are installed for you."
+    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones from your CA: `etcdplay run first-certificates --var hosts=${join(",", local.move.joining[*].name)} --var ca_file=ca.pem --var ca_key_file=ca-key.pem`. With a certificates block in the inventory, missing ones are installed for you."
   }
 
   # For the plan, which shows them.

@@ -7,6 +7,6 @@ task "etcd_certificates" "certificates" {
 
   postcondition {
     condition     = self.ok
-    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. Install new ones with the playbook first-certificates. With a certificates block in the inventory, missing ones are installed for you."
+    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. Install new ones from your CA: `etcdplay run first-certificates --var hosts=${local.target.name} --var ca_file=ca.pem --var ca_key_file=ca-key.pem`. With a certificates block in the inventory, missing ones are installed for you."
   }
 }

@@ -10,5 +10,5 @@ task "etcd_certificates" "certificates" {
 
 task "assert" "certificates_fit" {
   condition     = alltrue([for name, r in task.certificates : r.ok])
-  error_message = "The certificates do not allow these hosts to run the restored cluster: ${join("; ", local.bad_certificates)}."
+  error_message = "The certificates do not allow these hosts to run the restored cluster: ${join("; ", local.bad_certificates)}. Install new ones from your CA: `etcdplay run first-certificates --var hosts=${join(",", [for name, r in task.certificates : name if !r.ok])} --var ca_file=ca.pem --var ca_key_file=ca-key.pem`. With a certificates block in the inventory, missing ones are installed for you."
 }

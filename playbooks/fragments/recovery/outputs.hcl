@@ -54,4 +54,9 @@ output "old_data" {
   description = "The directory that has the old data, on each host."
 }
 
+output "next_backup" {
+  value       = local.recovered.cluster_id == null ? null : "The cluster has a new ID, so take a backup now: `etcdplay run backup`"
+  description = "What to do so that the new cluster can be restored."
+}
+
 output "inventory_members" { value = local.recovered.inventory_members }

@@ -53,6 +53,11 @@ output "old_data" {
   description = "The directory that has the old data, on each host. A WAL that was outside the data directory is kept next to its old path, with the same suffix."
 }
 
+output "next_backup" {
+  value       = "The cluster has a new ID, so take a backup now: `etcdplay run backup`"
+  description = "What to do so that the new cluster can be restored."
+}
+
 output "inventory_members" { value = local.hosts[*].name }
 
 locals {

@@ -8,7 +8,7 @@ locals {
   # An extension may read the results of the test.
   always_tested = (
     run.is_extension ? "a site playbook extends this one" :
-    local.wanted_moment != null ? "it is built from segments" :
+    local.wanted_moment != null ? "it was chosen with the variable at" :
     !coalesce(local.offered.hashed, true) ? "it has no checksum" : ""
   )
   is_serving = task.before.quorum || length(concat(task.before.serving, task.before.other_ids)) > 0

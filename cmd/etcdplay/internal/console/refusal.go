@@ -70,13 +70,24 @@ func shortenFailure(d *engine.Diagnostic) {
 // value belongs to those before it.
 var advisedValue = lazyregexp.New("`[^`]*`" + `|(, with )?--var (\w+=[^\s;]*[^\s;.,:])`)
 
+// advisedArgument matches what a safety rule advises the author of a playbook. A shipped one has a variable of that name for it.
+var advisedArgument = lazyregexp.New(`(\w+) = true in this task`)
+
 // addWholeCommands adds to a finding the operator's command with each value that it advises.
 func addWholeCommands(d *engine.Diagnostic, op *operation.Operation, out PlanOutput) {
+	hasVariable := func(name string) bool {
+		return slices.ContainsFunc(op.Program.Inputs, func(in engine.Input) bool { return in.Name == name })
+	}
+	for _, m := range advisedArgument.FindAllStringSubmatch(d.Detail, -1) {
+		if isShipped(d) && hasVariable(m[1]) {
+			d.Detail = strings.ReplaceAll(d.Detail, m[0], "--var "+m[1]+"=true")
+		}
+	}
 	var choices [][]string
 	for _, m := range advisedValue.FindAllStringSubmatch(d.Detail, -1) {
 		name, _, _ := strings.Cut(m[2], "=")
 		switch {
-		case !slices.ContainsFunc(op.Program.Inputs, func(in engine.Input) bool { return in.Name == name }): // of another playbook
+		case !hasVariable(name): // of another playbook
 		case slices.Contains(op.Vars, m[2]): // the advice is to leave it out
 		case m[1] != "" && len(choices) > 0:
 			choices = changeEach(choices, func(values *[]string) { *values = append(*values, m[2]) })
