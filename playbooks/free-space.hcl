@@ -78,8 +78,8 @@ phase "survey" {
 
   # A compaction of revisions that a continuous backup has not stored would open a gap in it.
   task "etcd_backup_recorded" "recorded" {
-    when     = length(cluster.backups) > 0
-    revision = task.before_health.revision - var.keep_revisions
+    when = length(cluster.backups) > 0
+    keep = var.keep_revisions
   }
 }
 

@@ -77,7 +77,7 @@ func TestRecordedWarnsOfAGap(t *testing.T) {
 	expect := func(situation string, revision int64, want string) {
 		t.Helper()
 		warnings = nil
-		_, err := observeRecorded(t.Context(), l, recordedArgs{revision})
+		_, err := observeRecorded(t.Context(), l, recordedArgs{Revision: &revision})
 		if got := strings.Join(warnings, ""); err != nil || (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, %v; want %q", situation, got, err, want)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 )
 
 func recordedType() *engine.Type {
@@ -22,7 +23,8 @@ func recordedType() *engine.Type {
 }
 
 type recordedArgs struct {
-	Revision int64 `play:"revision,required" doc:"The revision that should be stored."`
+	Revision *int64 `play:"revision" doc:"The revision that should be stored. A run stops if it differs from that of its plan." default:"the current one"`
+	Keep     int64  `play:"keep" doc:"How many revisions up to that one need not be stored, as in etcd_compact." default:"0"`
 }
 
 type recordedResults struct {
@@ -30,9 +32,10 @@ type recordedResults struct {
 }
 
 type recordedState struct {
-	Behind  *Range // the recording that has got furthest, if it lacks the revision
-	IsStale bool
-	Unread  string // why a place was not read, if no other has a recording
+	Revision int64  // that should be stored
+	Behind   *Range // the recording that has got furthest, if it lacks the revision
+	IsStale  bool
+	Unread   string // why a place was not read, if no other has a recording
 }
 
 const (
@@ -41,14 +44,14 @@ const (
 )
 
 func observeRecorded(ctx context.Context, l engine.Look, a recordedArgs) (recordedState, error) {
-	s := readRecorded(ctx, l, a)
+	s := readRecorded(ctx, l, a.findRevision(ctx, l)-a.Keep)
 	isRun := l.Warn != nil
 	for limit := time.Now().Add(recordedPatience); isRun && s.Behind != nil && !s.IsStale && time.Now().Before(limit); {
-		l.Say("waiting until the recorder has stored revision %d", a.Revision)
+		l.Say("waiting until the recorder has stored revision %d", s.Revision)
 		if !engine.Sleep(ctx, time.Second) {
 			return s, ctx.Err()
 		}
-		s = readRecorded(ctx, l, a)
+		s = readRecorded(ctx, l, s.Revision)
 	}
 	if warning := reportRecorded(a, s).Warning; isRun && warning != "" {
 		l.Warn("The continuous backup may get a gap", engine.Capitalize(warning)+".")
@@ -56,7 +59,18 @@ func observeRecorded(ctx context.Context, l engine.Look, a recordedArgs) (record
 	return s, nil
 }
 
-func readRecorded(ctx context.Context, l engine.Look, a recordedArgs) (s recordedState) {
+func (a recordedArgs) findRevision(ctx context.Context, l engine.Look) (highest int64) {
+	if a.Revision != nil {
+		return *a.Revision
+	}
+	for _, m := range survey.Cluster(ctx, l, l.Cluster.Endpoints).Members {
+		highest = max(highest, m.Revision)
+	}
+	return highest
+}
+
+func readRecorded(ctx context.Context, l engine.Look, revision int64) (s recordedState) {
+	s.Revision = revision
 	ctx, cancel := context.WithTimeout(ctx, recordedReadTimeout)
 	defer cancel()
 	var unread []string
@@ -80,19 +94,19 @@ func readRecorded(ctx context.Context, l engine.Look, a recordedArgs) (s recorde
 	switch {
 	case s.Behind == nil:
 		s.Unread = strings.Join(unread, "; ")
-	case s.Behind.LastRevision >= a.Revision:
+	case s.Behind.LastRevision >= s.Revision:
 		s.Behind = nil
 	}
 	return s
 }
 
-func reportRecorded(a recordedArgs, s recordedState) recordedResults {
+func reportRecorded(_ recordedArgs, s recordedState) recordedResults {
 	if s.Behind == nil {
 		return recordedResults{}
 	}
 	return recordedResults{Warning: fmt.Sprintf("the continuous backup in %s ends at revision %d, of %s. Unless its recorder catches up before a "+
 		"compaction to revision %d, the revisions between them cannot be restored any more, and the recorder has to take a new backup",
-		s.Behind.Place, s.Behind.LastRevision, showTime(s.Behind.Until), a.Revision)}
+		s.Behind.Place, s.Behind.LastRevision, showTime(s.Behind.Until), s.Revision)}
 }
 
 func planRecorded(p engine.Planning, a recordedArgs, s recordedState) (engine.Planned, recordedResults) {
@@ -101,7 +115,7 @@ func planRecorded(p engine.Planning, a recordedArgs, s recordedState) (engine.Pl
 	case s.IsStale && results.Warning != "":
 		planned.Warnings = engine.Diagnostics{{Severity: engine.Warning, Summary: "The continuous backup may get a gap", Detail: engine.Capitalize(results.Warning) + "."}}
 	case results.Warning != "":
-		planned.Evidence, planned.Summary = true, fmt.Sprintf("waits up to %s until the recorder has stored revision %d", recordedPatience, a.Revision)
+		planned.Evidence, planned.Summary = true, fmt.Sprintf("waits up to %s until the recorder has stored revision %d", recordedPatience, s.Revision)
 	case s.Unread != "":
 		planned.Evidence = true
 		plans.AddDetails(&planned, "note", []string{"it is not known whether the cluster is recorded: " + s.Unread})
