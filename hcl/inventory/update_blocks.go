@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -112,8 +113,10 @@ func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 			}
 		}
 	}
-	if c.serverTLS != nil && f.Created == nil && len(shared) == 1 {
-		found = append(correctServerTLS("", c.block, *c.serverTLS, shared[0]), found...)
+	// Without the block, only the hosts would know the files, and a restore on new hosts could not be planned.
+	turnsTLSOn := f.TLS != nil && f.commonServerTLS() != nil
+	if (c.serverTLS != nil || turnsTLSOn) && f.Created == nil && len(shared) == 1 {
+		found = append(correctServerTLS("", c.block, *cmp.Or(c.serverTLS, &engine.ServerTLS{}), shared[0]), found...)
 	}
 	return found
 }

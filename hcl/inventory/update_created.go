@@ -99,9 +99,9 @@ func (f Facts) serverTLSOf(h engine.HostSpec) *engine.ServerTLS {
 	return cmp.Or(f.Hosts[h.Name].ServerTLS, h.Member.ServerTLS)
 }
 
-// commonServerTLS returns the certificate files that the block of a new cluster can state for all members; nil if there are none.
+// commonServerTLS returns the certificate files that the block of the cluster can state for all members; nil if there are none.
 func (f Facts) commonServerTLS() (common *engine.ServerTLS) {
-	if f.Created.Scheme != "https" {
+	if f.Created != nil && f.Created.Scheme != "https" {
 		return nil
 	}
 	for _, h := range f.After {
