@@ -6,6 +6,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 // The outputs in which a playbook says what the inventory needs to reach the cluster after it.
@@ -28,6 +30,21 @@ func adoptAccess(p *engine.Program) {
 			p.Cluster.Auth = *authOf(v)
 		}
 	}
+}
+
+// findAdoptedLogin returns the auth block that adoptAccess has added, if the cluster needs it by now. An aborted run has no
+// outputs, but may have turned authentication on.
+func (op *Operation) findAdoptedLogin() *engine.Auth {
+	adopted := op.Program.Cluster.Auth
+	stated, err := op.Bound.Choose(op.Program.Cluster.Name)
+	if err != nil || stated.Auth == adopted {
+		return nil
+	}
+	look := runs.ReadOnlyLook(op.Program, op.Env())
+	if tasks.HasSimpleTokens(op.ended, look, tasks.Survey(op.ended, look, look.Cluster.Endpoints)) {
+		return &adopted
+	}
+	return nil
 }
 
 // tlsOf returns nil for what is not an object with arguments of a tls block.

@@ -58,6 +58,7 @@ type Binding struct {
 	playbook       *hcl.Playbook
 	hooks          *hcl.Hooks // nil if there are none, or if they are left out
 	values         hcl.Values
+	isFollowed     bool            // the cluster's ID and endpoints are those that a timer or a recorder has found
 	inventoryFiles []string        // those of the sources that are the inventory
 	ended          context.Context // by end: at Close, after a refused host key, or when a job is lost
 	end            context.CancelFunc

@@ -115,6 +115,9 @@ func (b *Binding) complete(found map[string]engine.Installation) error {
 		return err
 	}
 	adoptAccess(full)
+	if b.isFollowed {
+		full.Cluster.ID, full.Cluster.Endpoints = b.Program.Cluster.ID, b.Program.Cluster.Endpoints
+	}
 	b.Program, b.Invocation.Installations = full, found
 	b.Hosts.SetCluster(full.Cluster, full.Hosts)
 	return b.addHooks(inv)

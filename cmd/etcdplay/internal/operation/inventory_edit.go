@@ -40,6 +40,11 @@ func (e *InventoryEdit) IsOfNewCluster() bool { return e.observed.Created != nil
 // reviewInventory compares the inventory with what a successful run says about the cluster.
 func (op *Operation) reviewInventory(end *Result) {
 	observed := readObserved(op.Program, outputsOf(end.Outcome))
+	if op.Abort && observed.Members == nil {
+		if observed.Auth = op.findAdoptedLogin(); observed.Auth != nil {
+			observed.Members, observed.After = op.Program.Cluster.Members, observed.Before
+		}
+	}
 	if observed.Members == nil {
 		end.Timers = op.findOldCertificates()
 		return

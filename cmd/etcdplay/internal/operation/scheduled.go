@@ -48,6 +48,7 @@ func (op *Operation) followCluster(ctx context.Context) {
 	}
 	if recorded := strings.Fields(op.site.Env[RecorderVariable]); len(recorded) > 1 {
 		op.Program.Cluster.ID, op.Program.Cluster.Endpoints = recorded[0], recorded[1:]
+		op.isFollowed = true
 		return
 	}
 	o := originOf(op.site)
@@ -62,7 +63,9 @@ func (op *Operation) followCluster(ctx context.Context) {
 		look.Cluster.ID = id
 		return tasks.Survey(ctx, look, endpoints)
 	})
-	if op.Program.Cluster = followed; err != nil {
+	op.isFollowed = followed.ID != op.Program.Cluster.ID || !slices.Equal(followed.Endpoints, op.Program.Cluster.Endpoints)
+	op.Program.Cluster = followed
+	if err != nil {
 		op.warn("The members were not recorded", exit.Sentence(err))
 	}
 }
