@@ -104,7 +104,7 @@ func (j *judge) hostOfInstance(i facts.Instance) string {
 	return i.NameAmong(lists.Map(j.Instances, func(o facts.Instance) etcd.Instance { return o.Instance }))
 }
 
-// judgeTwin is for a spare on which the package has started a cluster with the IDs of a member.
+// judgeTwin is for a spare on which the package has started a cluster of its own.
 func (j *judge) judgeTwin(s facts.Stray) {
 	level := Note
 	if s.Twin.IsUsed() {

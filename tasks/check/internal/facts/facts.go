@@ -72,7 +72,7 @@ func NewDestination(c backup.Contents) Destination {
 type Stray struct {
 	Host string
 	etcd.Stray
-	Twin     *Instance `json:",omitempty"` // set if it has the IDs of a member, and is a cluster by itself
+	Twin     *Instance `json:",omitempty"` // set for a cluster by itself that has the IDs of a member, or that a package has left unused
 	UnitRuns bool      // etcd is started by the unit that the inventory names, or is about to be
 	Why      string    // why the unit could not be read; "" if it was
 }

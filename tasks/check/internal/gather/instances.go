@@ -20,14 +20,20 @@ func (g *Reading) readInstances(ctx context.Context, l engine.Look) {
 		return
 	}
 	for i, s := range f.Strays {
-		m := f.Cluster.Member(s.MemberID)
-		if m == nil || m.Endpoint == "" || s.ClusterID != f.Cluster.ID {
-			continue
-		}
 		spare := lists.Filter(g.options.SpareHosts, func(h engine.HostSpec) bool { return h.Name == s.Host })
-		both := listInstances(ctx, l, []string{m.Endpoint, spare[0].Member.ClientURLs[0]}, spare)
-		if len(both) == 2 && len(both[1].Members) == 1 {
-			f.Strays[i].Twin = &both[1]
+		m := f.Cluster.Member(s.MemberID)
+		switch {
+		case len(spare) == 0:
+		case s.ClusterID != f.Cluster.ID && s.Serves: // a package's cluster may have the ID that this one had before a restore
+			own := listInstances(ctx, l, spare[0].Member.ClientURLs[:1], spare)
+			if len(own) == 1 && own[0].HasDefaultIdentity() && !own[0].IsUsed() {
+				f.Strays[i].Twin = &own[0]
+			}
+		case s.ClusterID == f.Cluster.ID && m != nil && m.Endpoint != "":
+			both := listInstances(ctx, l, []string{m.Endpoint, spare[0].Member.ClientURLs[0]}, spare)
+			if len(both) == 2 && len(both[1].Members) == 1 {
+				f.Strays[i].Twin = &both[1]
+			}
 		}
 	}
 }

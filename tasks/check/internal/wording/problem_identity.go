@@ -23,7 +23,7 @@ func (w Writer) identityProblem(f *diagnose.Finding) *Text {
 	case diagnose.SeparateData:
 		return w.describeSeparateData(p)
 	case diagnose.SpareIsCluster:
-		return say(fmt.Sprintf("etcd on %s is a separate cluster, although it has the same IDs. It %s.", f.About, describeUse(p.Instance)),
+		return say(fmt.Sprintf("etcd on %s is a separate cluster, whatever its IDs say. It %s.", f.About, describeUse(p.Instance)),
 			"Clear it before you add the host to this cluster.")
 	case diagnose.PeerURLsDiffer:
 		return say(fmt.Sprintf("The settings on %s have the peer URL %s, but the member list has %s, which is what other members dial.", f.About, prose.List(p.Configured), prose.List(p.Listed)),
