@@ -96,3 +96,8 @@ phase "prove" {
     }
   }
 }
+
+output "next_backup" {
+  value       = "etcd ${var.to} cannot read what a later version has backed up, so take a backup now: `etcdplay run backup`"
+  description = "What to do so that the cluster can be restored."
+}

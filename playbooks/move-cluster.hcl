@@ -12,7 +12,7 @@ headline {
 
 variable "to" {
   type        = list(host)
-  description = "The hosts that get members, in this order. They must be in the inventory and have etcd installed. Those that have a member keep it."
+  description = "The hosts that get members, in this order. They must be in the inventory, and have etcd unless the inventory has an install block. Those that have a member keep it."
 
   validation {
     condition     = length(var.to) > 0

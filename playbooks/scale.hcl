@@ -81,6 +81,11 @@ output "member_ids" {
   description = "The IDs of the new members, hex, by host."
 }
 
+output "first_member" {
+  value       = task.before.count > 1 ? null : "If the first member is still set to start a new cluster, it would start an empty one after a loss of its data. To rule that out: `etcdplay run configure --var set=initial-cluster-state=existing`"
+  description = "What to do about the settings of a member that was alone; null if there were several."
+}
+
 output "inventory_members" {
   value = etcd::inventory_members(cluster.members[*].name, concat(task.before_health.members[*].host, var.new[*].name))
 }

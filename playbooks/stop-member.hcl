@@ -29,6 +29,9 @@ phase "stop" {
   description = "Stop etcd."
   on_all      = var.hosts
 
+  # Reports credentials that the members refuse, instead of a quorum that is not known.
+  task "etcd_service" "found" { when = !var.allow_downtime }
+
   task "systemd_unit" "stop_etcd" {
     state          = "stopped"
     allow_downtime = var.allow_downtime

@@ -156,7 +156,7 @@ func (st *settingsResults) compareWithInventory(ctx context.Context, l engine.Lo
 			return err
 		} else if counts {
 			st.DataDir = data.Value
-			st.addProblem("%s", conflict)
+			st.addProblem("%s. If the host is right, set this line in the member block of %s: data_dir = %q", conflict, l.Host.Name(), data.Value)
 		} else if data.Name != "" && !start.HasMember() {
 			st.DataDir = path.Clean(l.Cluster.DataDir) // which it gets from a member
 		}
