@@ -40,8 +40,8 @@ quick test test-all explore: ## unit tests; those and a dozen scenarios; the fix
 
 mutants drill reversible races-tasks kills-engine bench bench-fleet: export ETCDPLAY_SLOW := 1
 
-mutants: ## whether the unit tests catch each bug of testdata/mutants; BUG=regexp chooses
-	$(GO) test -vet=off -count=1 -v -timeout 2h -run 'TestMutants/$(BUG)' ./cmd/internal/mutanttest
+mutants: etcds ## whether the tests catch each bug of testdata/mutants; BUG=regexp chooses
+	ETCDPLAY_ETCDS=$(ETCDS) $(GO) test -vet=off -count=1 -v -timeout 2h -run 'TestMutants/$(BUG)' ./cmd/internal/mutanttest
 
 drill: etcds ## the one drill that DRILL describes
 	@test -n '$(DRILL)' || { echo "DRILL is not set; make test-all ONLY=drills runs all drills"; exit 2; }

@@ -21,7 +21,7 @@ func (d *Drill) followAdvice(ctx context.Context) error {
 			return err
 		case len(d.result.Steps) > maxSteps:
 			d.breach(End, "the advice takes more than %d steps", maxSteps)
-		case end.Result == "healthy":
+		case end.Result == "healthy", d.mayStayTwo && codes(end.Findings) == "[no-tolerance]":
 			d.judgeHealth(ctx)
 			return ctx.Err()
 		case end.Result == "person":

@@ -120,6 +120,7 @@ type Drill struct {
 	site            Site
 	original        []member
 	members, spares int    // before the faults
+	mayStayTwo      bool   // the operator has chosen that size, so repair may end by offering a third member
 	token           string // of etcd's user root
 	written         keys   // by the drill
 	backedUp, had   keys   // in the backup; there or on a member after the faults
@@ -177,6 +178,7 @@ func (d *Drill) noteMembers(ctx context.Context) error {
 		all, err := d.healthy(ctx)
 		if err == nil {
 			d.original, d.members, d.spares = all, len(all), len(hosts)-len(all)
+			d.mayStayTwo = len(all) == 2
 		}
 		return err
 	})

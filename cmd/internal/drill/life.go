@@ -118,7 +118,7 @@ func (l *Life) Do(ctx context.Context, j Job) (isDone bool, err error) {
 
 // repairAfter follows the advice of repair after a job that was not done.
 func (l *Life) repairAfter(ctx context.Context, j Job) error {
-	l.members = 1 // the job may have been on its way to another size
+	l.members, l.mayStayTwo = 1, true // the job may have been on its way to another size
 	if err := l.followAdvice(ctx); err != nil {
 		return err
 	}
@@ -162,12 +162,13 @@ func (l *Life) judgeData(ctx context.Context, event string, mustStay keys) error
 
 // announcements has, by the code of a warning, texts with which a job announces it.
 var announcements = map[string][]string{
-	"backup-old":         {"etcdplay run backup"},
-	"recording-unusable": {"etcdplay run backup"},
-	"even-voters":        {"even number"},
-	"no-tolerance":       {"no failure"},
-	"timer-outdated":     {"etcdplay schedule"},
-	"tls-unfinished":     {"close_http"},
+	"backup-old":                {"etcdplay run backup"},
+	"recording-unusable":        {"etcdplay run backup"},
+	"initial-cluster-state-new": {"initial-cluster-state=existing"},
+	"even-voters":               {"even number"},
+	"no-tolerance":              {"no failure"},
+	"timer-outdated":            {"etcdplay schedule"},
+	"tls-unfinished":            {"close_http"},
 }
 
 // judgeWarnings applies the rule Silence. A job that was not done has said that it leaves work behind.

@@ -53,7 +53,8 @@ func (j Job) replaces(refused Job) bool {
 func (l *Life) chooseAdvice(refusal string, j Job) (Job, bool) {
 	for _, advised := range findCommands(refusal, l.Authority...) {
 		isChosen := strings.Contains(strings.Join(advised.Args, " "), j.Choice)
-		if isChosen && !slices.Equal(advised.Args, j.Args) {
+		endsV2 := l.hasV2Key && slices.Contains(advised.Args, "set=enable-v2=false") // which is for a site that does not use it
+		if isChosen && !endsV2 && !slices.Equal(advised.Args, j.Args) {
 			return advised, true
 		}
 	}

@@ -44,7 +44,14 @@ func (l *Life) listSources(ctx context.Context) (ranges []source, last int64) {
 
 // judgeSources holds that a job has left the ways back as they were.
 func (l *Life) judgeSources(ctx context.Context, job string) error {
-	plan, err := l.enter(ctx, "plan", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_healthy=true")
+	asksForBackup := strings.Contains(l.said, "etcdplay run backup")
+	restore := []string{"plan", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_healthy=true"}
+	plan, err := l.enter(ctx, restore...)
+	if err == nil && plan.code != 0 && asksForBackup {
+		if _, err = l.Type(ctx, Run("backup")); err == nil {
+			plan, err = l.enter(ctx, restore...)
+		}
+	}
 	if err != nil {
 		return err
 	}

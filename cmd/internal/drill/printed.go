@@ -62,16 +62,18 @@ func readEmergencyCommand(anchor string) (Job, error) {
 	return Job{}, fmt.Errorf("%s has no command beside a link to %s", emergencyPage, anchor)
 }
 
+const printedValue = `(\[[^]]*\]|"[^"]*")`
+
 var (
-	printedBlock = regexp.MustCompile(`member block of (?:host )?"?([\w-]+)"?:((?:[;, ]+\w+ = \[[^]]*\])+)`)
-	printedList  = regexp.MustCompile(`(\w+) = (\[[^]]*\])`)
+	printedBlock = regexp.MustCompile(`member block of (?:host )?"?([\w-]+)"?:((?:[;, ]+\w+ = ` + printedValue + `)+)`)
+	printedLine  = regexp.MustCompile(`(\w+) = ` + printedValue)
 )
 
 // editAsPrinted writes the lines that a text names for member blocks into an inventory.
 func editAsPrinted(inventory, text string) (isEdited bool, err error) {
 	for _, block := range printedBlock.FindAllStringSubmatch(oneLine(text), -1) {
-		for _, list := range printedList.FindAllStringSubmatch(block[2], -1) {
-			if err := SetInMember(inventory, block[1], list[1], list[2]); err != nil {
+		for _, line := range printedLine.FindAllStringSubmatch(block[2], -1) {
+			if err := SetInMember(inventory, block[1], line[1], line[2]); err != nil {
 				return isEdited, err
 			}
 			isEdited = true

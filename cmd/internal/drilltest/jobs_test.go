@@ -133,7 +133,12 @@ func (l *life) minor() string {
 	return slices.Min(lists.Map(l.Members, func(m drill.Member) string { return m.Version[:len("3.5")] }))
 }
 
-func (l *life) hasSpare() bool        { return len(l.Spares) > 0 }
+// hasSpare is false beside etcd's default peer URL. All addresses of a sandbox are as local as that, so only the lab can
+// show how such a cluster grows.
+func (l *life) hasSpare() bool {
+	return len(l.Spares) > 0 && !strings.Contains(l.Members[0].PeerURL, "localhost")
+}
+
 func (l *life) hasThree() bool        { return len(l.Members) >= 3 }
 func (l *life) hasExactlyThree() bool { return len(l.Members) == 3 }
 func (l *life) canDowngrade() bool    { return l.minor() >= "3.6" }

@@ -98,3 +98,38 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+// TestLifeJudge plants a job that breaks one rule of a life. All other commands are those of etcdplay.
+func TestLifeJudge(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ job, want string }{
+		"advice that works":     {`[ -e advised ] || { : >advised; echo 'etcdplay run backup' >&2; exit 3; }`, ""},
+		"advice that does not":  {`echo 'etcdplay repair' >&2; exit 3`, "advice: planted is a dead end"},
+		"refusal with a change": {`: >etcdplay/sandboxes/demo/hosts/demo-etcd-1/etc/new; exit 3`, "harm: planted was refused, but has changed"},
+		"write of the job lost": {`until etcdctl del --prefix /drill/job/ | grep -qv '^0'; do sleep 1; done; sleep 1`, "acknowledged keys are lost"},
+		"new warning":           {`rm etcdplay/sandboxes/demo/hosts/demo-etcd-1/etc/systemd/system/*.wants/*`, "silence: planted did not announce not-at-boot"},
+		"backups gone":          {`rm -r backups`, "recovery: after planted, no restore can be planned"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d, err := parseDraw(usualLife)
+			must(t, err)
+			l, err := newBench(t).prepareLife(d, nil)
+			must(t, err)
+			t.Cleanup(func() { must(t, l.remove()) })
+			ctx, cancel := context.WithTimeout(interrupted, deadline)
+			defer cancel()
+			must(t, l.create(ctx))
+			hosts, err := l.Hosts(ctx)
+			must(t, err)
+			l.impostor = fmt.Sprintf("[ $1 = planted ] || exec %q \"$@\"\netcdctl() { %q --endpoints %s \"$@\"; }\n%s",
+				l.bench.program, l.etcds["3.6"]+"ctl", hosts[0].ClientURL, c.job)
+			_, err = l.judge.Do(ctx, drill.Job{Args: []string{"planted"}})
+			must(t, err)
+			got := l.judge.Result().Breaches
+			if (len(got) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(got), c.want) {
+				t.Errorf("got the breaches %s, want %q\n%s", got, c.want, l.judge.Log())
+			}
+		})
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -102,6 +104,9 @@ func (l *life) create(ctx context.Context) error {
 	case !d.defaults: // init would not know a sandbox by a default peer URL
 		err = l.runInit(ctx)
 	}
+	if err == nil && l.draw.recorder { // by default, all backups of a day stay
+		err = replaceIn(l.Inventory(), `backup "here" \{`, "$0\n  keep = { hourly = 24 }")
+	}
 	if err == nil && l.draw.v2 {
 		err = l.mustType(ctx, drill.Run("configure", "set=enable-v2=true"))
 	}
@@ -161,21 +166,36 @@ func (l *life) runInit(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("etcdplay init: %w\n%s", err, &remarks)
 	}
-	for _, spare := range hosts[l.draw.members:] {
-		if !strings.Contains(string(text), fmt.Sprintf("host %q", spare.Name)) {
-			text = fmt.Appendf(text, "\nhost %q {\n  address = \"%s%d\"\n}\n", spare.Name, network.FindString(spare.ClientURL), numberOf(spare.Name))
-		}
-	}
-	return os.WriteFile(l.Inventory(), append(text, l.backupBlock()...), 0o600)
+	// With only an address, a spare would listen on all addresses of this machine once no member shows it otherwise.
+	blocks := hostBlock.FindAllString(l.readFile("inventory.hcl"), -1)
+	text = append(text, strings.Join(blocks[l.draw.members:], "")+l.backupBlock()...)
+	return os.WriteFile(l.Inventory(), text, 0o600)
 }
+
+var hostBlock = regexp.MustCompile(`(?s)\nhost ".*?\n}\n`)
 
 // lookAround asks the cluster what the last job has made of it.
 func (l *life) lookAround(ctx context.Context) (err error) {
 	if l.Cluster, err = l.judge.Describe(ctx); err != nil || !l.draw.recorder {
 		return err
 	}
+	if err := l.updateRecorder(ctx); err != nil || l.judge.Recorded {
+		return err
+	}
 	l.judge.Recorded = true
-	return l.updateRecorder(ctx)
+	return l.judge.AwaitRecording(ctx)
+}
+
+// updateSpares gives the spare hosts the members' version of the package, which etcdplay leaves to the site.
+func (l *life) updateSpares() (err error) {
+	if !l.draw.debian {
+		return nil
+	}
+	for _, spare := range l.Spares {
+		binary := l.path("hosts", spare, "usr/bin/etcd")
+		err = errors.Join(err, os.Remove(binary), exec.Command("cp", "-P", l.path("hosts", l.Members[0].Host, "usr/bin/etcd"), binary).Run())
+	}
+	return err
 }
 
 // choose returns a number below n that depends only on the seed and the key, so that deleting a job changes no other.
@@ -220,6 +240,8 @@ func (l *life) take(ctx context.Context, t turn) error {
 		l.restore = l.judge.LastRun
 	case "undo-restore", "recover-quorum-v3", "force-new-cluster-v2":
 		l.restore = ""
+	case "upgrade", "downgrade":
+		return l.updateSpares()
 	case "rotate-ca":
 		return l.adoptNextAuthority()
 	}
@@ -236,7 +258,8 @@ func (l *life) cause(ctx context.Context, wanted hit) (hit, drill.Fault, error) 
 	hosts := append(l.memberHosts(), l.Spares...)
 	err := errUnfit
 	for _, candidate := range now.candidates(0, l.catalogue) {
-		if slices.Max(candidate.hosts) > len(hosts) {
+		lacksCertificates := candidate.kind == "second-cluster" && now.tls // a spare may have none that the members' CA has signed
+		if lacksCertificates || slices.Max(candidate.hosts) > len(hosts) {
 			continue
 		}
 		numbers := lists.Map(candidate.hosts, func(n int) int { return numberOf(hosts[n-1]) })

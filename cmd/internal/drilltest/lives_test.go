@@ -12,7 +12,12 @@ import (
 // fixedLives are the lives of the fixed list. What they leave out is as in usualLife.
 var fixedLives = map[string]string{
 	"bootstrap-then-all-lost": "begin=bootstrap tls=true faults=all-lost",
-	"backup-beside-recorder":  "recorder=true jobs=restart-member,rolling-restart,backup,backup faults=keys-deleted",
+	"backup-beside-recorder":  "recorder=true jobs=restart-member,backup,backup faults=keys-deleted",
+	"undo-after-move-data":    "jobs=restore-v3,move-data,undo-restore faults=keys-deleted",
+	"undo-then-all-lost":      "recorder=true jobs=restore-v3,backup,undo-restore faults=all-lost",
+	"tls-then-all-lost":       "jobs=free-space,enable-tls,rotate-ca faults=all-lost",
+	"aborted-enable-auth":     "release=3.7 jobs=downgrade,enable-auth:abort@11 faults=all-lost",
+	"former-member-returns":   "debian=false jobs=move-cluster,move-data,scale faults=log-missing@1,2",
 	"recorder-and-empty-disk": "recorder=true jobs=restart-member faults=data-missing@1",
 }
 

@@ -204,6 +204,7 @@ type labSite struct {
 }
 
 func (s labSite) Hosts(context.Context) (all []drill.Host, err error) {
+	_, data := s.l.service()
 	for host := 1; host <= s.l.hosts; host++ {
 		// The first process of the container sees the host's mounts.
 		nspawn, err := os.ReadFile(filepath.Join(s.l.dir, strconv.Itoa(host), "pid"))
@@ -215,7 +216,7 @@ func (s labSite) Hosts(context.Context) (all []drill.Host, err error) {
 			return nil, err
 		}
 		first, _, _ := strings.Cut(string(children), " ")
-		all = append(all, drill.Host{Name: hostName(host), ClientURL: s.l.client(host), DataDir: "/proc/" + first + "/root/var/lib/etcd", Dial: s.l.dialMember(host)})
+		all = append(all, drill.Host{Name: hostName(host), ClientURL: s.l.client(host), DataDir: "/proc/" + first + "/root" + data, Dial: s.l.dialMember(host)})
 	}
 	return all, nil
 }
@@ -227,13 +228,15 @@ func (s labSite) Etcdplay(ctx context.Context, args ...string) *exec.Cmd {
 }
 
 func (s labSite) Kill(_ context.Context, host string) error {
-	return s.shell(host, "systemctl kill -s KILL etcd-member; systemctl stop etcd-member")
+	unit, _ := s.l.service()
+	return s.shell(host, "systemctl kill -s KILL "+unit+"; systemctl stop "+unit)
 }
 
 func (s labSite) Stop(ctx context.Context, host string) error { return s.Kill(ctx, host) }
 
 func (s labSite) Start(_ context.Context, host string) error {
-	return s.shell(host, "systemctl reset-failed etcd-member; systemctl start --no-block etcd-member")
+	unit, _ := s.l.service()
+	return s.shell(host, "systemctl reset-failed "+unit+"; systemctl start --no-block "+unit)
 }
 
 func (s labSite) Mend(_ context.Context, f drill.Fault) (err error) {

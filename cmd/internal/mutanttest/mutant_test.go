@@ -29,6 +29,9 @@ import (
 
 const root = "../../.."
 
+// drills is the only package whose tests may start clusters to catch a bug.
+const drills = "./cmd/internal/drilltest"
+
 // TestPlaces checks that each bug can still be planted, and that its test exists.
 func TestPlaces(t *testing.T) {
 	testFunc := regexp.MustCompile(`^(Test|Fuzz)\w*`)
@@ -104,6 +107,10 @@ func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
 	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=")
+	if m.pkg == drills { // they build etcdplay, which has to get the bug too
+		cmd.Args = append(cmd.Args, "-timeout=20m")
+		cmd.Env = append(cmd.Env, "ETCDPLAY_SLOW=1", "ETCDPLAY_PROGRAMS=", "GOFLAGS="+os.Getenv("GOFLAGS")+" "+strings.Join(flags, "="))
+	}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -47,6 +47,7 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 			dirs = append(dirs, c.dir)
 		}
 		kills = kills || slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs", "bare-hosts"}, c.subject)
+		kills = kills || c.test == "TestLabLifeFromBareHosts"
 	}
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())

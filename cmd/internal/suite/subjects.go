@@ -70,7 +70,7 @@ var groups = []group{
 	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},
 	{subject: "overload", pkg: "drilltest", tests: "TestOverload", search: 1, weight: all, limit: time.Hour, tools: sandboxTools},
 
-	{subject: "mutants", pkg: "mutanttest", weight: beside, limit: 2 * time.Hour},
+	{subject: "mutants", pkg: "mutanttest", weight: beside, limit: 2 * time.Hour, tools: sandboxTools},
 	{subject: "fuzz", target: "fuzz", weight: beside},
 	{subject: "editor", pkg: "lsp", tests: "TestAllPrefixes/", list: variants(6), weight: beside, limit: time.Hour},
 	{subject: "editor", pkg: "hcl", tests: "TestEveryLineOfACopy", weight: beside},
