@@ -45,3 +45,12 @@ func (w Writer) salvageCommand() string {
 	}
 	return w.Command("repair")
 }
+
+// listSalvageFirst returns the command that comes before a recovery, which may lose what a salvage would keep.
+func (w Writer) listSalvageFirst(f *diagnose.Finding) []string {
+	recovers := f.Cure.Kind == diagnose.RecoverFromBestData || f.Cure.Kind == diagnose.RestoreFromElsewhere
+	if !recovers || len(w.ListUntriedSalvages()) == 0 {
+		return nil
+	}
+	return []string{w.salvageCommand()}
+}
