@@ -4,6 +4,14 @@ playbook "schedule" {
   description = "Run a playbook regularly on a host, or remove the schedule. The command etcdplay schedule runs this playbook, with its variables."
 }
 
+headline {
+  text = (
+    var.remove
+    ? "remove the timer ${var.name}; backups stay"
+    : "install the timer ${var.name} with a copy of etcdplay, and ${var.trial_runs ? "run" : "plan"} its playbook once"
+  )
+}
+
 variable "name" {
   type        = string
   description = "The name of the timer, of its service and of their directories. It begins with etcdplay-."
