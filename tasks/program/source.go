@@ -251,7 +251,7 @@ func (r *release) examine(version, arch string) error {
 		return err
 	}
 	if !bytes.Contains(content, []byte(version)) { // etcd has its version as a text
-		return &badSource{fmt.Sprintf("%s is not etcd %s", r.location, version), "write {version} in the source, and put a binary for each version there"}
+		return &badSource{fmt.Sprintf("%s is not etcd %s", r.location, version), "ask for the version that it prints with --version, or write {version} in the source, and put a binary for each version there"}
 	}
 	r.examined.Store(version+" "+arch, true)
 	return nil
