@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"fmt"
 	"bytes"
 	"context"
 	"os"
@@ -93,7 +94,7 @@ func (l *Life) attempt(ctx context.Context, j Job) (ending, error) {
 	case a.code == 0:
 		return ending{}, nil
 	case !isKilled && !l.hasRun(ctx, run):
-		return ending{refusal: "refused: " + a.stderr}, l.judgeRefusal(j, before)
+		return ending{refusal: fmt.Sprintf("exit code %d\n%s", a.code, a.stderr)}, l.judgeRefusal(j, before)
 	case a.code > 0:
 		_, failure, _ := strings.Cut(a.stderr, "Error")
 		l.breach(Advice, "%s fails with exit code %d%.400s", j.Name(), a.code, oneLine(failure))

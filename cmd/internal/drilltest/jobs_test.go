@@ -68,9 +68,9 @@ var jobs = []job{
 	{name: "restore-keys", weight: 2, mustEnd: true},
 	{name: "restore-v3", weight: 5, vars: given("at=latest")},
 	{name: "undo-restore", weight: 15, applies: func(l *life) bool { return l.restore != "" }, vars: func(l *life) []string { return []string{"run=" + l.restore} }},
-	{name: "recover-quorum-v3", weight: 2, applies: (*life).hasExactlyThree, cause: hit{"log-missing", []int{2, 3}}},
+	{name: "recover-quorum-v3", weight: 2, applies: (*life).hasExactlyThree, cause: hit{"data-damaged", []int{2, 3}}},
 	{
-		name: "force-new-cluster-v2", weight: 5, applies: func(l *life) bool { return l.HasV2Key && l.hasExactlyThree() }, cause: hit{"log-missing", []int{2, 3}},
+		name: "force-new-cluster-v2", weight: 5, applies: func(l *life) bool { return l.HasV2Key && l.hasExactlyThree() }, cause: hit{"data-damaged", []int{2, 3}},
 		vars: func(l *life) []string {
 			return []string{"survivor=" + l.Members[0].Host, list("rejoin", l.memberHosts()[1:])}
 		},
