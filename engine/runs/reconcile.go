@@ -63,7 +63,7 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 		v = x.recall(ctx, v)
 		withheld = false
 	}
-	isOutdated := x.t.Type.Volatile && !x.past.IsHeadingBack(x.runWalk.program, x.prefix, x.aborting)
+	isOutdated := x.past.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting)
 	if (isOutdated || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
 		if x.t.Type.Effect == engine.Read {
 			return cty.NilVal, true, nil

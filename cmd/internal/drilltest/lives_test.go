@@ -17,6 +17,7 @@ var fixedLives = map[string]string{
 	"undo-then-all-lost":      "recorder=true jobs=restore-v3,backup,undo-restore faults=all-lost",
 	"tls-then-all-lost":       "jobs=free-space,enable-tls,rotate-ca faults=all-lost",
 	"aborted-enable-auth":     "release=3.7 jobs=downgrade,enable-auth:abort@11 faults=all-lost",
+	"killed-while-down":       "jobs=move-data:resume@20,move-data:abort@11 faults=keys-deleted",
 	"former-member-returns":   "debian=false jobs=move-cluster,move-data,scale faults=all-lost",
 	"recorder-and-empty-disk": "recorder=true jobs=restart-member faults=data-missing@1",
 }

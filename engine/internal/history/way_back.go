@@ -60,9 +60,9 @@ func (f *State) HasEntered(key string) bool {
 	return state != "" && state != PhaseSkipped
 }
 
-// IsHeadingBack reports whether this process goes to the way back of p, whose addresses begin with prefix. The
+// isHeadingBack reports whether this process goes to the way back of p, whose addresses begin with prefix. The
 // reads before it are not repeated then: if a host does not answer, the way back has to say how to go on.
-func (f *State) IsHeadingBack(p *engine.Program, prefix string, aborts bool) bool {
+func (f *State) isHeadingBack(p *engine.Program, prefix string, aborts bool) bool {
 	t, phase := evaluate.FindWayBack(p)
 	if t == nil || !f.HasEntered(fmt.Sprintf("%sphase[%d]", prefix, phase)) {
 		return false
