@@ -62,13 +62,9 @@ locals {
   ways_on = (
     local.is_automatic
     ? "To continue with the restored cluster, fix the cause and run `etcdplay resume ${run.id}`. To return to the old cluster, run ${local.command}, which needs all hosts, and asks before it gives up any write."
-    : local.next_step
-  )
-  next_step = (
-    task.found.instead != ""
-    ? task.found.instead
     : "Start a new run once that is resolved. List a host that is permanently lost in the variable lost."
   )
+  next_step = task.found.instead == "" ? local.ways_on : task.found.instead
 }
 
 phase "check" {
@@ -85,7 +81,7 @@ phase "check" {
   task "assert" "may_go_back" {
     when          = local.goes_back || !local.is_automatic
     condition     = length(local.refusal) == 0
-    error_message = "The old cluster was not brought back: ${join("; ", local.refusal)}. ${local.ways_on}"
+    error_message = "The old cluster was not brought back: ${join("; ", local.refusal)}. ${local.next_step}"
   }
 
   task "confirm" "lose_writes" {

@@ -45,6 +45,10 @@ func TestCorrectBlocks(t *testing.T) {
 			wantMember: "    peer_urls = [\"https://a:2380\"]\n    listen_client_urls = [\"http://0.0.0.0:2379\", \"https://0.0.0.0:2379\"]\n",
 		},
 		{
+			name: "TLS is turned on", facts: Facts{TLS: &engine.TLS{CAFile: "/ca"}, Hosts: map[string]engine.MemberSpec{"a": {ServerTLS: &engine.ServerTLS{CertFile: "/c", KeyFile: "/k"}}}},
+			want: "\n  tls {\n    ca_file = \"/ca\"\n  }\n\n  server_tls {\n    cert_file = \"/c\"\n    key_file  = \"/k\"\n  }\n",
+		},
+		{
 			name: "certificates of members", facts: Facts{Hosts: map[string]engine.MemberSpec{"a": peers}},
 			old:  "  server_tls {\n    cert_file = \"/c\"\n    key_file  = \"/k\"\n  }\n",
 			want: "  server_tls {\n    cert_file      = \"/c\"\n    key_file       = \"/k\"\n    peer_cert_file = \"/pc\"\n    peer_key_file  = \"/pk\"\n    peer_ca_file   = \"/ca\"\n  }\n",

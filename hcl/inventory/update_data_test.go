@@ -8,17 +8,17 @@ import (
 )
 
 func TestCorrectDataDirs(t *testing.T) {
-	const stated = "data_dir = \"/old\"\nmembers = [\"a\", \"b\"]"
+	const stated = "data_dir = \"/srv/old\"\nmembers = [\"a\", \"b\"]"
 	text := []byte(inventoryWith(stated))
 	for _, c := range []struct {
 		moved map[string]string
 		want  string
 	}{
-		{map[string]string{"a": "/new", "b": "/new"}, "[data_dir]"},
-		{map[string]string{"b": "/ssd"}, "[host.b.data_dir]"},
-		{map[string]string{"b": "/ssd"}, "[]"},
-		{map[string]string{"a": "/old", "b": "/old"}, "[data_dir host.b.data_dir]"},
-		{map[string]string{"a": "/old", "b": "/old"}, "[]"},
+		{map[string]string{"a": "/srv/new", "b": "/srv/new"}, "[data_dir]"},
+		{map[string]string{"b": "/srv/ssd"}, "[host.b.data_dir]"},
+		{map[string]string{"b": "/srv/ssd"}, "[]"},
+		{map[string]string{"a": "/srv/old", "b": "/srv/old"}, "[data_dir host.b.data_dir]"},
+		{map[string]string{"a": "/srv/old", "b": "/srv/old"}, "[]"},
 	} {
 		inv, found := Load("inventory.hcl", text)
 		if found.HasErrors() {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
-	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 )
 
 func recordedType() *engine.Type {
@@ -63,7 +63,7 @@ func (a recordedArgs) findRevision(ctx context.Context, l engine.Look) (highest 
 	if a.Revision != nil {
 		return *a.Revision
 	}
-	for _, m := range survey.Cluster(ctx, l, l.Cluster.Endpoints).Members {
+	for _, m := range etcd.Survey(ctx, l, l.Cluster.Endpoints).Members {
 		highest = max(highest, m.Revision)
 	}
 	return highest

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -53,7 +51,7 @@ func (all restoredHosts) findLaterChange(inventory engine.Cluster, live *world.C
 }
 
 func areOtherReleases(a, b string) bool {
-	return a != "" && b != "" && semver.MajorMinor("v"+a) != semver.MajorMinor("v"+b)
+	return a != "" && b != "" && world.Release(a) != world.Release(b)
 }
 
 // findRestoredPath returns the directory that a run has replaced, even if its data has moved on since.

@@ -1,8 +1,8 @@
 package snapshot
 
 import (
-	"testing"
 	"strings"
+	"testing"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
