@@ -68,9 +68,12 @@ func (e RepairEnd) describe() string {
 	hosts := map[check.Need][]string{}
 	var todo []string
 	for _, f := range e.Faults {
-		if f.Code == "database-damaged" { // there is nothing to decide yet
+		switch {
+		case f.Code == "database-damaged": // there is nothing to decide yet
 			todo = append(todo, "stop etcd on all members, so that the damaged database can be salvaged")
-		} else if f.Need != "" {
+		case f.Code == "no-tolerance" && f.Need != "": // all hosts answer
+			todo = append(todo, "add a third member")
+		case f.Need != "":
 			hosts[f.Need] = append(hosts[f.Need], f.Hosts...)
 		}
 	}
