@@ -1,9 +1,9 @@
 package drill
 
 import (
-	"fmt"
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"

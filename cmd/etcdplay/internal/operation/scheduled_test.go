@@ -1,9 +1,9 @@
 package operation
 
 import (
-	"testing"
-	"path/filepath"
 	"os"
+	"path/filepath"
+	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 )
