@@ -183,7 +183,7 @@ output "cluster_id" {
 }
 
 output "token" {
-  value       = task.found.old_token
+  value       = task.found.token
   description = "The token of the old cluster; empty if an earlier release has made the restore."
 }
 

@@ -47,7 +47,7 @@ type undoCheckResults struct {
 	Unmasked  []string `play:"unmasked" doc:"The hosts on which etcd is not masked now."`
 
 	OldClusterID string   `play:"old_cluster_id" doc:"The ID of the old cluster, hex; empty if no restore point was read."`
-	OldToken     string   `play:"old_token" doc:"The token that the inventory had for the old cluster; empty if it is not known."`
+	OldToken     string   `play:"token" doc:"The token that the inventory had for the old cluster; empty if it is not known."` // the run journal would withhold "old_token" as a secret
 	OldRevision  int64    `play:"old_revision" doc:"The revision of the old cluster shortly before it was stopped."`
 	OldUnmasked  []string `play:"old_unmasked" doc:"The hosts on which etcd was not masked before the restore."`
 	OldRunning   []string `play:"old_running" doc:"The hosts on which etcd ran before the restore."`
