@@ -48,23 +48,38 @@ func (c *Cluster) HasDefaultIdentity() bool {
 	return len(c.Members) == 1 && AreDefaultURLs(c.Members[0].PeerURLs)
 }
 
+// isOutOfReach reports whether a member has only loopback peer URLs, and another one is on a different machine. A DNS
+// name can stand for a loopback address too, so it counts as a different machine only beside default URLs.
+func isOutOfReach(peerURLs, from []string) bool {
+	if len(from) == 0 || haveOnlyHosts(from, IsOwnName) {
+		return false
+	}
+	if haveOnlyHosts(from, isDNSName) {
+		return AreDefaultURLs(peerURLs)
+	}
+	return haveOnlyHosts(peerURLs, IsOwnName)
+}
+
+func isDNSName(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err != nil
+}
+
 // checkLoopbackPeers refuses an addition if the new member would look for a peer on its own machine, or the others for
 // the new one on theirs. Otherwise it returns nil.
 func (c *Cluster) checkLoopbackPeers(a Addition) []Check {
 	if !c.Known || len(a.PeerURLs) == 0 {
 		return nil
 	}
-	isNewLocal := haveOnlyHosts(a.PeerURLs, IsOwnName)
 	for _, m := range c.Members {
-		isLocal := haveOnlyHosts(m.PeerURLs, IsOwnName)
 		switch {
-		case isLocal && !isNewLocal:
+		case isOutOfReach(m.PeerURLs, a.PeerURLs):
 			return []Check{{
 				ID:   LoopbackPeer,
 				Text: fmt.Sprintf("%s is listed with the peer URL %s, at which %s cannot reach it", m.Label(), strings.Join(m.PeerURLs, ", "), a.Name),
 				Help: "write the address of its host into peer_urls and listen_peer_urls in the inventory, and run the playbook change-address first",
 			}}
-		case isNewLocal && !isLocal && len(m.PeerURLs) > 0:
+		case isOutOfReach(a.PeerURLs, m.PeerURLs):
 			return refuseLoopback(a.Name, a.PeerURLs)
 		}
 	}
@@ -75,11 +90,14 @@ func (c *Cluster) checkLoopbackPeers(a Addition) []Check {
 // nil, also for a text that cannot be parsed.
 func CheckLoopbackPeers(initialCluster string) []Check {
 	members, _ := ParseInitialCluster(initialCluster)
-	local := lists.Filter(slices.Sorted(maps.Keys(members)), func(name string) bool { return haveOnlyHosts(members[name], IsOwnName) })
-	if len(local) == 0 || len(local) == len(members) {
-		return nil
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		for _, other := range members {
+			if isOutOfReach(members[name], other) {
+				return refuseLoopback(name, members[name])
+			}
+		}
 	}
-	return refuseLoopback(local[0], members[local[0]])
+	return nil
 }
 
 func refuseLoopback(name string, peerURLs []string) []Check {

@@ -15,6 +15,9 @@ func TestLoopbackPeers(t *testing.T) {
 		{"http://127.0.1.1:2380", "http://10.0.0.2:2380", true},
 		{"http://10.0.0.1:2380", "http://localhost:2380", true},
 		{"http://127.9.9.1:2380", "http://127.9.9.2:2380", false},
+		{"http://127.9.9.1:2380", "http://spare.example.org:2380", false},
+		{"http://spare.example.org:2380", "http://127.9.9.1:2380", false},
+		{"http://db1:2380", "http://localhost:2380", true},
 		{"http://localhost:2380", "http://localhost:22380", false},
 		{"http://10.0.0.1:2380", "http://10.0.0.2:2380", false},
 	} {
