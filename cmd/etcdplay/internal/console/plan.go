@@ -51,7 +51,7 @@ func (ui *Console) PrintPlan(plan *runs.Plan, title string, outlook *planfile.Ou
 // shortenTimerFile replaces the content of a new file of a timer by its length. These files are etcdplay's own scripts and
 // copies of the operator's files. The timer's units, and each change of an existing file, stay in full.
 func shortenTimerFile(e *runs.Entry) {
-	if e.Type != "file" || e.Diff == nil || e.Diff.Exists {
+	if e.Diff == nil || e.Diff.Exists || strings.Contains(e.Diff.Path, "/systemd/") {
 		return
 	}
 	shown, _ := e.Diff.Changes()
