@@ -173,7 +173,7 @@ func TestRefusedSources(t *testing.T) {
 	}
 	for _, c := range []struct{ source, sha256, want string }{
 		{here + "/none/{version}", "", "/none/3.6.16 does not exist on this machine"},
-		{here + "/other", "", "/other is not etcd 3.6.16. write {version} in the source"},
+		{here + "/other", "", "/other is not etcd 3.6.16. ask for the version that it prints with --version, or write {version} in the source"},
 		{here + "/foreign", "", "/foreign is built for another architecture than " + runtime.GOARCH},
 		{here + "/script", "", "/script is not a Linux binary"},
 		{here + "/broken.tar.gz", "", "/broken.tar.gz cannot be unpacked: unexpected EOF"},
