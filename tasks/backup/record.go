@@ -24,7 +24,7 @@ type Record struct {
 	Taken     time.Time `json:"taken"` // when the snapshot was complete
 	Revision  int64     `json:"revision"`
 	TotalKeys int64     `json:"total_keys"`
-	Version   string    `json:"version"` // the storage version of the snapshot; "" before etcd 3.6
+	Version   string    `json:"version"` // the oldest etcd that accepts the snapshot; "" before etcd 3.6
 	// Server is the version of the member's etcd, such as 3.5.21; "" in the records of the first releases.
 	Server string `json:"server,omitempty"`
 

@@ -13,7 +13,6 @@ import (
 
 	"go.etcd.io/bbolt"
 	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
-	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
@@ -201,9 +200,7 @@ func (m *Marker) checkDatabase(db string, q restoreRequest) error {
 			return err
 		}
 		m.Revision = revisions.Last
-		if v := schema.ReadStorageVersionFromSnapshot(tx); v != nil {
-			version = v.String()
-		}
+		version = dbfile.ReadVersion(tx)
 		return nil
 	})
 	return cmp.Or(err, checkServerFits(version, q.ServerVersion), m.checkBump(q.LastRevision))

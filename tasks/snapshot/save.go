@@ -51,7 +51,7 @@ type saveResults struct {
 	Hash      string `play:"hash" doc:"The hash that etcdutl prints."`
 	Revision  int64  `play:"revision" doc:"The last revision in the snapshot."`
 	TotalKeys int64  `play:"total_keys" doc:"The number of keys at that revision."`
-	Version   string `play:"version" doc:"The storage version, such as 3.6.0; empty before etcd 3.6."`
+	Version   string `play:"version" doc:"The storage version, such as 3.6.0, or the cluster version if that is higher; empty before etcd 3.6."`
 	ClusterID string `play:"cluster_id" doc:"The ID of the cluster, hex."`
 	MemberID  string `play:"member_id" doc:"The ID of the member, hex."`
 

@@ -41,7 +41,7 @@ type statusResults struct {
 	Hash         string   `play:"hash" doc:"The hash that etcdutl prints. A restored member has another one."`
 	Revision     int64    `play:"revision" doc:"The last revision in the snapshot."`
 	TotalKeys    int64    `play:"total_keys" doc:"The number of keys at that revision."`
-	Version      string   `play:"version" doc:"The storage version, such as 3.6.0; empty before etcd 3.6."`
+	Version      string   `play:"version" doc:"The storage version, such as 3.6.0, or the cluster version if that is higher; empty before etcd 3.6."`
 	Hashed       bool     `play:"hashed" doc:"Whether the file has a checksum."`
 	Checksum     string   `play:"checksum" doc:"The checksum at the end of the file; empty if it has none."`
 	Alarms       []string `play:"alarms" doc:"The alarms in the snapshot. The restored cluster raises them again; a NOSPACE alarm blocks all writes until it is disarmed."`

@@ -14,7 +14,6 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
@@ -70,9 +69,7 @@ func (c *Contents) ReadDatabase(file, path string) error {
 		if err := CheckPages(tx); err != nil {
 			return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
 		}
-		if v := schema.ReadStorageVersionFromSnapshot(tx); v != nil {
-			c.Version = v.String()
-		}
+		c.Version = ReadVersion(tx)
 		return c.readDetails(tx)
 	})
 }
