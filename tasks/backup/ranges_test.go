@@ -101,4 +101,9 @@ func TestRecordedWarnsOfAGap(t *testing.T) {
 		putSegmentName(t, c, 3, segment.Span{After: 20, Last: 30, From: now, Until: now})
 	}
 	expect("stored during the wait", 30, "")
+
+	s, err := observeRecorded(t.Context(), l, recordedArgs{})
+	if got := reportRecorded(recordedArgs{}, s).Warning; err != nil || !strings.Contains(got, "it is not known") {
+		t.Errorf("no member answers: got %q, %v; want a warning", got, err)
+	}
 }

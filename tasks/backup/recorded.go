@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -44,9 +45,9 @@ const (
 )
 
 func observeRecorded(ctx context.Context, l engine.Look, a recordedArgs) (recordedState, error) {
-	s := readRecorded(ctx, l, a.findRevision(ctx, l)-a.Keep)
+	s := readRecorded(ctx, l, a.findRevision(ctx, l))
 	isRun := l.Warn != nil
-	for limit := time.Now().Add(recordedPatience); isRun && s.Behind != nil && !s.IsStale && time.Now().Before(limit); {
+	for limit := time.Now().Add(recordedPatience); isRun && s.mayCatchUp() && time.Now().Before(limit); {
 		l.Say("waiting until the recorder has stored revision %d", s.Revision)
 		if !engine.Sleep(ctx, time.Second) {
 			return s, ctx.Err()
@@ -59,14 +60,27 @@ func observeRecorded(ctx context.Context, l engine.Look, a recordedArgs) (record
 	return s, nil
 }
 
-func (a recordedArgs) findRevision(ctx context.Context, l engine.Look) (highest int64) {
+// unknownRevision is one that no recording has reached.
+const unknownRevision = math.MaxInt64
+
+// findRevision returns the revision that should be stored; unknownRevision if no member answers.
+func (a recordedArgs) findRevision(ctx context.Context, l engine.Look) int64 {
 	if a.Revision != nil {
-		return *a.Revision
+		return *a.Revision - a.Keep
 	}
+	var highest int64
 	for _, m := range etcd.Survey(ctx, l, l.Cluster.Endpoints).Members {
 		highest = max(highest, m.Revision)
 	}
-	return highest
+	if highest == 0 {
+		return unknownRevision
+	}
+	return highest - a.Keep
+}
+
+// mayCatchUp reports whether it is worth waiting for the recorder.
+func (s recordedState) mayCatchUp() bool {
+	return s.Behind != nil && !s.IsStale && s.Revision != unknownRevision
 }
 
 func readRecorded(ctx context.Context, l engine.Look, revision int64) (s recordedState) {
@@ -104,6 +118,9 @@ func reportRecorded(_ recordedArgs, s recordedState) recordedResults {
 	if s.Behind == nil {
 		return recordedResults{}
 	}
+	if s.Revision == unknownRevision {
+		return recordedResults{Warning: "no member answers, so it is not known whether the continuous backup in " + s.Behind.Place + " has the last revisions"}
+	}
 	return recordedResults{Warning: fmt.Sprintf("the continuous backup in %s ends at revision %d, of %s. Unless its recorder catches up before a "+
 		"compaction to revision %d, the revisions between them cannot be restored any more, and the recorder has to take a new backup",
 		s.Behind.Place, s.Behind.LastRevision, showTime(s.Behind.Until), s.Revision)}
@@ -112,7 +129,7 @@ func reportRecorded(_ recordedArgs, s recordedState) recordedResults {
 func planRecorded(p engine.Planning, a recordedArgs, s recordedState) (engine.Planned, recordedResults) {
 	planned, results := engine.Planned{Summary: "whether a continuous backup has stored the revision"}, reportRecorded(a, s)
 	switch {
-	case s.IsStale && results.Warning != "":
+	case !s.mayCatchUp() && results.Warning != "":
 		planned.Warnings = engine.Diagnostics{{Severity: engine.Warning, Summary: "The continuous backup may get a gap", Detail: engine.Capitalize(results.Warning) + "."}}
 	case results.Warning != "":
 		planned.Evidence, planned.Summary = true, fmt.Sprintf("waits up to %s until the recorder has stored revision %d", recordedPatience, s.Revision)
