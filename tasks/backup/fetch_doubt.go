@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
 // wanted is what a backup has to be like to be chosen without a doubt.
@@ -19,9 +21,9 @@ func (w wanted) isOwn(b Backup) bool {
 }
 
 // isTooNew reports whether the server refuses the snapshot.
-func (w wanted) isTooNew(b Backup) bool {
-	return b.Version != "" && w.server != "" && compareMinor(b.Version, w.server) > 0
-}
+func (w wanted) isTooNew(b Backup) bool { return !w.canRead(b.asBase()) }
+
+func (w wanted) canRead(b segment.Base) bool { return compareMinor(b.Version, w.server) <= 0 }
 
 // objection returns what speaks against a backup; "" if nothing does.
 func (w wanted) objection(b Backup) string {
@@ -31,7 +33,7 @@ func (w wanted) objection(b Backup) string {
 	case b.Taken.Sub(w.now) >= maxAhead:
 		return fmt.Sprintf("backup %s has a time in the future, %s: a clock was or is wrong", b.Name, showTime(b.Taken))
 	case w.isTooNew(b):
-		return fmt.Sprintf("backup %s is from etcd %s, which etcd %s cannot read", b.Name, b.Version, w.server)
+		return fmt.Sprintf("backup %s is from etcd %s, which etcd %s cannot read (to use it, install that minor version on the hosts)", b.Name, b.Version, w.server)
 	}
 	return b.SizeWarning()
 }
@@ -83,7 +85,7 @@ func (w wanted) doubtsOn(tried []Backup, at int) (doubts []string) {
 	return doubts
 }
 
-// compareMinor compares two versions of etcd by their first two numbers.
+// compareMinor compares two versions of etcd by their first two numbers. It returns 0 if one is not known.
 func compareMinor(a, b string) int {
 	var x, y [2]int
 	_, errA := fmt.Sscanf(a, "%d.%d", &x[0], &x[1])

@@ -145,9 +145,13 @@ func (h holdings) doubtsOnNewer(clusterID string, end moment) []string {
 	for _, r := range slices.Backward(h.ranges) {
 		beginsLater := r.From.After(end.time) && r.Last != end.revision
 		isOther := r.ClusterID != clusterID || beginsLater || r.Last > end.revision
-		if isOther && r.Until.After(end.time) {
-			return []string{"a newer recording was not chosen, which may be of another or a recreated cluster: " + describeRange(r)}
+		if !isOther || !r.Until.After(end.time) {
+			continue
 		}
+		if len(r.Bases) > 0 && !slices.ContainsFunc(r.Bases, h.canRead) {
+			return []string{fmt.Sprintf("a newer recording was not chosen, because it needs etcd %s or later on the hosts: %s", r.Bases[0].Version, describeRange(r))}
+		}
+		return []string{"a newer recording was not chosen, which may be of another or a recreated cluster: " + describeRange(r)}
 	}
 	return nil
 }
@@ -239,6 +243,19 @@ func (h holdings) routeToRevision(r segment.Range, revision int64) route {
 	for _, j := range r.Jumps {
 		way.notes = append(way.notes, describeJump(j)+", so the times on one side are wrong. Revisions are not affected")
 	}
+	return h.preferReadable(way)
+}
+
+// preferReadable leaves out the bases that are too new for the server, if an older one leads to the same revisions.
+func (h holdings) preferReadable(way route) route {
+	readable := lists.Filter(way.bases, h.canRead)
+	if len(readable) == 0 {
+		return way
+	}
+	if best := way.bases[0]; !h.canRead(best) {
+		way.notes = append(way.notes, fmt.Sprintf("etcd %s cannot read backup %s, so users and roles are those of the older %s", h.server, best.Name, readable[0].Name))
+	}
+	way.bases = readable
 	return way
 }
 
@@ -259,7 +276,7 @@ func (h holdings) chooseTime(at time.Time) (t target, err error) {
 	same, others := splitHistories(covering)
 	slices.SortStableFunc(same, func(a, b segment.Range) int { return cmp.Compare(len(a.Jumps), len(b.Jumps)) })
 	for _, r := range same {
-		way := routeToTime(r, at)
+		way := h.preferReadable(routeToTime(r, at))
 		way.doubts = append(way.doubts, h.doubtsOnBase(way.bases[0], h.listUpTo(way.bases[0]))...)
 		if len(others) > 0 {
 			way.doubts = append(way.doubts, "another history was recorded at the same time: "+describeRange(others[0]))

@@ -25,6 +25,13 @@ func (s stock) backup(name, clusterID string, revision int64, at int, keys int64
 	return s
 }
 
+// tooNew makes the last backup one of a later etcd than the server.
+func (s stock) tooNew() stock {
+	s.backups = slices.Clone(s.backups)
+	s.backups[len(s.backups)-1].Version = "3.7.0"
+	return s
+}
+
 // part adds a segment of a chain, which is written CLUSTERID/ID/CAUSE.
 func (s stock) part(chain string, number, after, last int64, from, until int) stock {
 	words := strings.Split(chain, "/")
@@ -43,7 +50,7 @@ func (s stock) choose(t *testing.T, clusterID, at string) string {
 	}
 	slices.SortStableFunc(s.backups, compareAge)
 	markSmall(s.backups)
-	h := newHoldings(wanted{clusterID: clusterID, now: minute(600)}, s.backups, s.names, func(value any) string { return fmt.Sprint("at=", value) })
+	h := newHoldings(wanted{clusterID: clusterID, server: "3.6.18", now: minute(600)}, s.backups, s.names, func(value any) string { return fmt.Sprint("at=", value) })
 	chosen, err := h.chooseTarget(m)
 	if err != nil {
 		return "refused: " + err.Error()
@@ -113,6 +120,9 @@ func TestChooseTarget(t *testing.T) {
 			whole.part("c1/y/history", 1, 1, 3, 40, 50).backup("E", "c1", 1, 41, 0), "c1", "latest",
 			"chain x from B A to 40; *E has 0 keys*a newer recording was not chosen",
 		},
+		"a downgrade":           {whole.tooNew(), "c1", "latest", "chain x from A to 40; *B is from etcd 3.7.0"},
+		"a downgrade, by time":  {whole.tooNew(), "c1", at(16), "chain x from A to 0"},
+		"a gap and a downgrade": {gapped.tooNew(), "c1", "latest", "chain x from A to 20; *because it needs etcd 3.7.0 or later"},
 		"a small base":          {whole.backup("S", "c1", 35, 25, 1), "c1", "latest", "chain x from S B A to 40; *S has 1 key"},
 		"a skipped time":        {forward, "c1", at(30), "refused: *never showed*at=20.*at=21"},
 		"a repeated time":       {back, "c1", at(7), "refused: *showed twice*at=20.*at=21"},

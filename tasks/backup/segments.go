@@ -69,7 +69,7 @@ func listBases(all []Backup, place string) (bases []segment.Base) {
 }
 
 func (b Backup) asBase() segment.Base {
-	base := segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken}
+	base := segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken, Version: b.Version}
 	if len(b.Breaks) > 0 {
 		base.LastBreak = b.Breaks[len(b.Breaks)-1].Time
 	}

@@ -73,7 +73,7 @@ var codes = []Code{
 	{"timer-outdated", "A timer runs a playbook with an outdated copy of the inventory: the members, the cluster ID, the backup destinations or the notifications differ.", ""},
 	{"timer-off", "A timer of etcdplay is installed, but not active. Its playbook is not run.", ""},
 	{"timer-failed", "The last scheduled run has failed.", ""},
-	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or there is none.", ""},
+	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or is from before a downgrade, or there is none.", ""},
 	{"history-changed", "The recorder of an earlier release has seen that the cluster did not continue its recorded history, so writes may be lost.", ""},
 	{"recording-stopped", "A continuous backup has stored nothing for three minutes: its recorder has stopped or lags, or cannot reach the destination.", ""},
 	{"recording-unusable", "The newest segments of a continuous backup cannot be restored, because they have no backup to begin with.", ""},

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -20,6 +22,27 @@ type backups struct {
 	verifiers []*verifier        // one for each destination
 	last      map[string]footing // what the last audit has found, by destination
 	backoff   backoff
+	release   atomic.Pointer[sighting] // nil until the cluster was seen
+}
+
+// sighting is the lowest minor version that the members ran at a time.
+type sighting struct {
+	release string
+	at      time.Time
+}
+
+// noteRelease asks for an audit after an upgrade or a downgrade.
+func (b *backups) noteRelease(c *world.Cluster) {
+	now := &sighting{c.LowestRelease(), time.Now()}
+	if before := b.release.Swap(now); before != nil && before.release != now.release {
+		wake(b.audit)
+	}
+}
+
+// isDowngradedSince reports whether the members' etcd cannot read a backup. An older sighting may predate an upgrade.
+func (b *backups) isDowngradedSince(base segment.Base) bool {
+	seen := b.release.Load()
+	return seen != nil && seen.at.After(base.Taken) && !world.CheckReadable(seen.release, base.Version).Holds
 }
 
 func newBackups(r *recorder) *backups {
@@ -102,6 +125,9 @@ func (b *backups) findNeed(ctx context.Context, p position) (why string, isKnown
 		b.noteLoss(v.Name, f)
 		if f.base == nil {
 			return fmt.Sprintf("%s has none from which the newest revisions can be restored", v.Name), true
+		}
+		if b.isDowngradedSince(*f.base) {
+			return fmt.Sprintf("etcd was downgraded, and cannot read the newest one in %s", v.Name), true
 		}
 		if v.hasRejected(*f.base) {
 			return fmt.Sprintf("the newest revisions in %s depend on a file that is damaged or cannot be read", v.Name), true

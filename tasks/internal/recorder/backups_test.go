@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -111,6 +112,29 @@ func TestAuditFindsDamage(t *testing.T) {
 		a.change(func() { a.unlisted = nil })
 		time.Sleep(2 * time.Hour)
 		a.expect(1, "cannot be verified", "can be verified again")
+	})
+}
+
+func TestBackupAfterDowngrade(t *testing.T) {
+	see := func(a *audited, version string) {
+		a.backups.noteRelease(&world.Cluster{Members: []world.Member{{Version: "3.7.5"}, {Version: version}, {}}})
+		time.Sleep(time.Minute)
+	}
+	runAudited(t, "downgrade", func(a *audited) {
+		a.change(func() { a.bases[0].Version = "3.7.0" })
+		see(a, "3.7.5")
+		a.expect(1)
+		see(a, "3.6.18")
+		a.expect(2)
+		time.Sleep(48 * time.Hour)
+		a.expect(2)
+	})
+	runAudited(t, "an upgrade that was not seen yet", func(a *audited) {
+		see(a, "3.6.18")
+		a.change(func() { a.bases[0].Version, a.bases[0].Taken = "3.7.0", time.Now() })
+		time.Sleep(time.Hour)
+		see(a, "3.7.5")
+		a.expect(1)
 	})
 }
 

@@ -113,6 +113,7 @@ func (r *recorder) findMember(ctx context.Context, l engine.Look) (member, error
 		return member{}, err
 	}
 	r.endpoints = listEndpoints(session)
+	r.backups.noteRelease(&session.Cluster)
 	if undiverged := r.listUndiverged(session); len(undiverged) > 0 {
 		return undiverged[0], nil
 	}

@@ -183,6 +183,7 @@ func (f *following) noteUsers(users string) error {
 // noteMembers moves the watch away from a member that has become the leader.
 func (f *following) noteMembers(s *etcd.Session) error {
 	f.survey, f.endpoints, f.avoided = s, listEndpoints(s), ""
+	f.backups.noteRelease(&s.Cluster)
 	better, err := chooseMember(s, "")
 	if err == nil && s.Cluster.Leader == f.member.ID && better.ID != f.member.ID {
 		return errMoved

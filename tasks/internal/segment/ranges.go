@@ -12,6 +12,7 @@ type Base struct {
 	ClusterID string
 	Revision  int64
 	Taken     time.Time
+	Version   string    // the oldest etcd that accepts it; "" before etcd 3.6
 	LastBreak time.Time // when the history before its own has ended; zero if none is known
 }
 

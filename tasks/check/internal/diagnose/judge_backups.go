@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
@@ -26,6 +27,8 @@ func (j *judge) judgeBackups() {
 		switch {
 		case d.Unread != "":
 			j.add(Warning, "backups-unread", wholeCluster, BackupsUnread{d.Unread})
+		case newest != nil && !world.CheckReadable(j.Cluster.LowestRelease(), newest.Version).Holds:
+			old.Unreadable = append(old.Unreadable, d.Name)
 		case d.MaxAge == 0:
 		case newest == nil && backup.NewestGood(d.Backups, j.Now) != nil:
 			old.Foreign = append(old.Foreign, d.Name)
@@ -38,7 +41,7 @@ func (j *judge) judgeBackups() {
 	if small != nil {
 		j.add(Warning, "backup-small", wholeCluster, BackupSmall{small})
 	}
-	needsBackup := len(old.Overdue) > 0 || len(old.Empty) > 0 || len(old.Foreign) > 0
+	needsBackup := len(old.Overdue)+len(old.Empty)+len(old.Foreign)+len(old.Unreadable) > 0
 	if needsBackup && !j.servesDamage() { // else etcd has to be stopped, and a backup would lack keys
 		j.add(Warning, "backup-old", wholeCluster, old).show(j.newRemedy(LosesNothing, "backup"))
 	}

@@ -347,6 +347,7 @@ type (
 		ClusterID      string
 		Overdue        []Overdue
 		Empty, Foreign []string
+		Unreadable     []string // by the etcd that the members run
 	}
 	// TimerOutdated has an old copy of the inventory.
 	TimerOutdated struct{ Timer facts.Timer }

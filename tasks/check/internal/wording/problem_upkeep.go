@@ -115,6 +115,9 @@ func describeOldBackups(p diagnose.BackupsOld) *Text {
 	if len(p.Foreign) > 0 {
 		causes = append(causes, fmt.Sprintf("The backups in %s do not have the cluster ID %s: they are from another cluster, or from before a restore.", prose.List(p.Foreign), p.ClusterID))
 	}
+	if len(p.Unreadable) > 0 {
+		causes = append(causes, "The newest good backup in "+prose.List(p.Unreadable)+" is from before a downgrade, and the members' etcd cannot read it.")
+	}
 	if len(p.Overdue) > 0 {
 		return say(strings.Join(causes, " "), "Take a backup now, and find out why the last one is missing.")
 	}
