@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -55,7 +56,7 @@ func areOtherReleases(a, b string) bool {
 }
 
 // findRestoredPath returns the directory that a run has replaced, even if its data has moved on since.
-func (h restoredHost) findRestoredPath(run string) (path string, isKnown bool) {
+func (h restoredHost) findRestoredPath(run string) (dir string, isKnown bool) {
 	if h.point.Data != "" {
 		return h.point.Data, true
 	}
@@ -71,7 +72,8 @@ func (all restoredHosts) adviseRestore(ctx context.Context, l engine.Look, a und
 			continue
 		}
 		old := swappedDir{path: dir, run: a.Run}.as("before")
-		if revision, err := readRevisionOn(ctx, l, h.Host, old); err == nil && revision > highest {
+		q := datadir.Request{DataDir: old, IsMember: path.Base(dir) == "member"} // as in a mount point
+		if revision, err := readRevisionOn(ctx, l, h.Host, q); err == nil && revision > highest {
 			source, highest = h.Host+":"+old, revision
 		}
 	}
@@ -82,7 +84,7 @@ func (all restoredHosts) adviseRestore(ctx context.Context, l engine.Look, a und
 	return "To give the present members the old data, run " + advice.Run("restore-v3", vars...) + "."
 }
 
-func readRevisionOn(ctx context.Context, l engine.Look, host, dir string) (int64, error) {
+func readRevisionOn(ctx context.Context, l engine.Look, host string, q datadir.Request) (int64, error) {
 	r, err := l.At(ctx, host)
 	if err != nil {
 		return 0, err
@@ -92,6 +94,6 @@ func readRevisionOn(ctx context.Context, l engine.Look, host, dir string) (int64
 		return 0, err
 	}
 	var usage datadir.Usage
-	err = tool.Ask(ctx, r, "data-dir-usage", datadir.Request{DataDir: dir}, &usage)
+	err = tool.Ask(ctx, r, "data-dir-usage", q, &usage)
 	return usage.Revision, err
 }

@@ -57,6 +57,14 @@ func TestLabMountedData(t *testing.T) {
 		}
 	}
 
+	// With other members, the old cluster cannot return. The advice finds its data within a mount point.
+	old := strings.TrimSpace(l.shell(1, "ls -d /var/lib/etcd/member.before-*"))
+	_, run, _ := strings.Cut(old, ".before-")
+	if refusal := l.etcdplay(1, "plan", "undo-restore", "-i", l.inventory("core", 1, nil), "--var", "run="+run); !strings.Contains(refusal, hostName(1)+":"+old) {
+		t.Errorf("%s is not named:\n%s", old, refusal)
+	}
+	l.etcdplay(0, "plan", "restore-v3", "-i", inventory, "--var", "snapshot="+hostName(1)+":"+old, "--var", "even_if_healthy=true")
+
 	l.wreck(1)
 	l.etcdplay(0, "run", "replace-member", "--yes", "--var", "failed="+hostName(1), "-i", inventory)
 	l.whole(1, 2, 3)

@@ -40,7 +40,10 @@ const lockPatience = 300 * time.Millisecond
 
 // paths returns where the directory member and the log are found.
 func (q Request) paths(root onhost.Root) (member, walDir string) {
-	member = filepath.Join(root.Path(q.DataDir), "member")
+	member = root.Path(q.DataDir)
+	if !q.IsMember {
+		member = filepath.Join(member, "member")
+	}
 	if q.WALDir != "" {
 		return member, root.Path(q.WALDir)
 	}

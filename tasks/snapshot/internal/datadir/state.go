@@ -113,6 +113,8 @@ type Request struct {
 	WALDir    string `json:"wal_dir"` // "" for the default
 	SkipPages bool   `json:"skip_pages"`
 	Stamp     string `json:"stamp,omitempty"` // of an earlier answer
+	// IsMember says that DataDir is what a data directory has under the name member.
+	IsMember bool `json:"is_member,omitempty"`
 }
 
 // Answer is its answer. Holdings is zero if Stamp is that of the request, and not "".
