@@ -107,8 +107,14 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			found = append(found, fix)
 		}
 	}
-	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f))
-	return c.block.TypeRange.Filename, slices.Concat(found, inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f))
+	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f))
+	file = c.block.TypeRange.Filename
+	for i, fix := range found {
+		if h := inv.hostNamed[fix.Host]; h != nil && h.block.TypeRange.Filename != file {
+			found[i].IsComputed, found[i].OtherFile = true, h.block.TypeRange.Filename
+		}
+	}
+	return file, found
 }
 
 // inOrderOf returns the values of now in the places that they have in old. New ones take the places

@@ -83,7 +83,7 @@ func trueOrNothing(b bool) string {
 func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 	var shared []engine.ServerTLS
 	for _, h := range inv.hosts {
-		old, first := h.spec.Member, len(found)
+		old := h.spec.Member
 		now, changes := f.Hosts[h.spec.Name]
 		changes = changes && inv.follows(h, c, now)
 		if changes && old.ServerTLS == nil && now.ServerTLS != nil && !slices.Contains(shared, *now.ServerTLS) {
@@ -106,11 +106,6 @@ func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 		}
 		if old.ServerTLS != nil && now.ServerTLS != nil {
 			found = append(found, correctServerTLS(h.spec.Name, h.member, *old.ServerTLS, *now.ServerTLS)...)
-		}
-		if file := h.block.TypeRange.Filename; file != c.block.TypeRange.Filename {
-			for i := first; i < len(found); i++ {
-				found[i].IsComputed, found[i].OtherFile = true, file
-			}
 		}
 	}
 	// Without the block, only the hosts would know the files, and a restore on new hosts could not be planned.

@@ -61,9 +61,6 @@ func (inv *Inventory) addToMembers(c *cluster, f Facts) (found []Correction) {
 		now.Member.ServerTLS = f.serverTLSOf(now)
 		for _, fix := range inv.addToMember(&unread, h, now.Member) {
 			fix.Host, fix.isMissing = now.Name, true
-			if file := h.block.TypeRange.Filename; file != c.block.TypeRange.Filename {
-				fix.IsComputed, fix.OtherFile = true, file
-			}
 			found = append(found, fix)
 		}
 	}

@@ -31,9 +31,6 @@ func (inv *Inventory) correctDataDirs(c *cluster, f Facts) (found []Correction) 
 		if own != "" {
 			fix.IsComputed = fix.isComputed(h.member.Body.Attributes["data_dir"].Expr)
 		}
-		if file := h.block.TypeRange.Filename; file != c.block.TypeRange.Filename {
-			fix.IsComputed, fix.OtherFile = true, file
-		}
 		found = append(found, fix)
 	}
 	return found
