@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -98,11 +100,13 @@ func (f *State) DescribeChanges(except []string) (notes []string) {
 	for _, address := range slices.Concat(except, slices.Sorted(maps.Keys(f.Open))) {
 		told[address] = true
 	}
+	var done []DoneLine
 	for _, address := range f.Order {
 		if l := f.Done[address]; l.Changed && !told[address] && !evaluate.IsHook(address) {
-			told[address], notes = true, append(notes, l.describe())
+			told[address], done = true, append(done, l)
 		}
 	}
+	notes = lists.Map(joinHosts(done), DoneLine.describe)
 	for i, h := range f.Attempts {
 		l, how := h.Done, ""
 		switch {
@@ -123,6 +127,22 @@ func (f *State) DescribeChanges(except []string) (notes []string) {
 		told[l.Task], notes = true, append(notes, l.describe()+how)
 	}
 	return notes
+}
+
+// joinHosts gives the rounds of a task on several hosts one line, in the place of the first.
+func joinHosts(done []DoneLine) (joined []DoneLine) {
+	first := map[string]int{}
+	for _, l := range done {
+		task := strings.TrimSuffix(l.Task, fmt.Sprintf("[%q]", l.Host))
+		if i, isSeen := first[task]; isSeen {
+			joined[i].Task = task
+			joined[i].Host += ", " + l.Host
+			continue
+		}
+		first[task] = len(joined)
+		joined = append(joined, l)
+	}
+	return joined
 }
 
 func (l DoneLine) describe() string {
