@@ -81,6 +81,11 @@ func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	return etcd.HasSimpleTokens(ctx, l, c)
 }
 
+// CanLogIn reports whether authentication is on, and the cluster accepts the user of l.
+func CanLogIn(ctx context.Context, l engine.Look) bool {
+	return Survey(ctx, l, l.Cluster.Endpoints).Known && etcd.IsLoggedIn(l)
+}
+
 // Survey reads the state of the cluster.
 func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluster {
 	c := survey.Cluster(ctx, l, endpoints)

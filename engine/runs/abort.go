@@ -59,6 +59,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		c := m.surveyQuietly(ctx)
 		out.Voters = m.listMovedVoters(&c)
 	}
+	out.Outputs = m.findLiveIdentity(ctx)
 	d := m.remainingWork()
 	if repetition != "" {
 		d = history.DescribeRepetition(repetition)

@@ -20,7 +20,7 @@ import (
 type Outcome struct {
 	RunID   string
 	Status  Status
-	Outputs map[string]cty.Value
+	Outputs map[string]cty.Value // after an abort, only those that identify a cluster which the run has put in place
 	Exposed time.Duration
 	Failure *Failure // nil exactly if Status is OK
 	Err     error    // nil exactly if Status is OK

@@ -32,6 +32,9 @@ type runWalk struct {
 func (w *runWalk) phaseKey(i int) string { return fmt.Sprintf("%sphase[%d]", w.prefix, i) }
 
 func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
+	if w.aborting {
+		defer w.noteIdentity(s)
+	}
 	_, firstUndone := evaluate.FindWayBack(w.program)
 	for i, ph := range w.program.Phases {
 		if i == firstUndone {

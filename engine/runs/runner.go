@@ -34,6 +34,7 @@ type runner struct {
 	dir         string            // of the run
 	acceptDrift bool
 	aborting    bool
+	identities  []map[string]cty.Value // see noteIdentity
 	// changesAccepted: the playbook has changed since the run was begun, and the operator
 	// has accepted that.
 	changesAccepted bool

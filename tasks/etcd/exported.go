@@ -112,6 +112,12 @@ func Unheard(c engine.Cluster, err error, refused bool) world.Cluster {
 // UnheardError is the reason why a cluster is not known.
 func UnheardError(c world.Cluster) error { return access.UnheardError(c) }
 
+// IsLoggedIn reports whether an earlier request of a run has got a token.
+func IsLoggedIn(l engine.Look) bool {
+	token, _ := access.KeptToken(l).Read()
+	return token != ""
+}
+
 // ForgetLogin drops the login of a run, and must be called when the cluster's data is replaced.
 func ForgetLogin(l engine.Look) { access.ForgetLogin(l) }
 

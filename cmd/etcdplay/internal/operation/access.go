@@ -41,7 +41,7 @@ func (op *Operation) findAdoptedLogin() *engine.Auth {
 		return nil
 	}
 	look := runs.ReadOnlyLook(op.Program, op.Env())
-	if tasks.HasSimpleTokens(op.ended, look, tasks.Survey(op.ended, look, look.Cluster.Endpoints)) {
+	if tasks.CanLogIn(op.ended, look) {
 		return &adopted
 	}
 	return nil

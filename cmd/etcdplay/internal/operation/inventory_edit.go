@@ -70,10 +70,10 @@ func (op *Operation) reviewInventory(end *Result) {
 	}
 }
 
-// outputsOf returns the outputs of a run. An aborted one has none, but may have moved members.
+// outputsOf returns the outputs of a run. An aborted one may have none, and yet have moved members.
 func outputsOf(o runs.Outcome) map[string]cty.Value {
 	hosts := lists.Map(o.Voters, cty.StringVal)
-	if hosts == nil {
+	if hosts == nil || o.Outputs != nil {
 		return o.Outputs
 	}
 	return map[string]cty.Value{"inventory_members": cty.ListVal(hosts)}
