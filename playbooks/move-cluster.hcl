@@ -109,7 +109,10 @@ locals {
     flatten([
       for name, s in task.host_settings : [for p in s.problems : "On ${name}, ${p}"] if !contains(local.lacking_etcd, name)
     ]),
-    [for name, why in local.wrong_releases : "${name} has ${why}" if why != ""],
+    [
+      for name, why in local.wrong_releases :
+      "${name} has ${why}: `etcdplay run match-version --var hosts=${name}`" if why != ""
+    ],
   )
   wrong_releases = {
     for h in local.move.joining :

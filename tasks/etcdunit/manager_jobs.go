@@ -45,7 +45,7 @@ var jobs = map[Job][]string{
 	Remove:    {"remove-member"},
 	Restore:   {"restore-v3", "undo-restore"},
 	Recover:   {"recover-quorum-v3", "force-new-cluster-v2"},
-	Upgrade:   {"upgrade", "upgrade-check", "upgrade-member", "upgrade-release"},
+	Upgrade:   {"upgrade", "upgrade-check", "upgrade-member", "upgrade-release", "match-version"},
 	Downgrade: {"downgrade"},
 	AddNode:   {"scale", "provision-member", "join-member-v2", "clear-package", "prepare-host"},
 	MoveNode:  {"change-address", "change-address-member"},

@@ -46,7 +46,7 @@ func Program() *engine.Type {
 
 type args struct {
 	Version string  `play:"version,required,nosecret" doc:"The version to install, such as 3.6.16."`
-	Source  *string `play:"source,nosecret" doc:"A binary or a release archive (.tar.gz, .tgz, .zip): a path on the machine that etcdplay runs on, or a URL that this machine can reach. {version} and {arch} (such as amd64) are replaced." default:"the version that the host has kept; else the package that the binary belongs to; else the release archive of the etcd project"`
+	Source  *string `play:"source,nosecret" doc:"A binary or a release archive (.tar.gz, .tgz, .zip): a path on the machine that etcdplay runs on, or a URL that this machine can reach. {version} and {arch} (such as amd64) are replaced." default:"the version that the host has kept; else the package that the binary belongs to; else the source in the inventory's install block if that contains {version}; else the release archive of the etcd project"`
 	SHA256  *string `play:"sha256,nosecret" doc:"The SHA-256 of the source, or the path or URL of a file SHA256SUMS that has it. A URL needs one." default:"that in SHA256SUMS beside the source"`
 	Unit    *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }

@@ -55,6 +55,7 @@ func (e *badSource) Error() string { return e.text }
 // openRelease returns the programs of the source for an architecture. The caller must call close
 // when it no longer reads them.
 func openRelease(ctx context.Context, l engine.Look, a args, arch string) (r *release, closeIt func(), err error) {
+	a = a.withMirror(l.Cluster.Install)
 	fill := strings.NewReplacer("{version}", a.Version, "{arch}", arch).Replace
 	location := fill(ptr.Or(a.Source, official))
 	sum := fill(ptr.Or(a.SHA256, ""))
@@ -79,6 +80,14 @@ func openRelease(ctx context.Context, l engine.Look, a args, arch string) (r *re
 			_ = shared.Close()
 		}
 	}, nil
+}
+
+// withMirror gives a task that names no source that of the inventory, if it can have more than one version.
+func (a args) withMirror(i *engine.Install) args {
+	if a.Source == nil && i != nil && strings.Contains(i.Source, "{version}") {
+		a.Source, a.SHA256 = &i.Source, &i.SHA256
+	}
+	return a
 }
 
 // load stores the programs of the source, and checks its sum.

@@ -59,6 +59,7 @@ var securedClusters = map[string]secured{
 			{"stop-stray", []string{"--var", "hosts=demo-etcd-4"}, ""},
 			{"disarm-alarm", []string{"--var", "alarm=NOSPACE"}, ""},
 			{"end-downgrade", nil, ""},
+			{"match-version", []string{"--var", "hosts=demo-etcd-4"}, ""},
 			{"snapshot-v3", nil, ""},
 			{"backup", nil, "does not say where to keep backups"},
 			{"prune-backups", nil, "does not say where to keep backups"},

@@ -80,8 +80,8 @@ var jobs = []job{
 	},
 }
 
-// withoutJob are the playbooks that neither start or stop a member, nor change a file that one reads.
-var withoutJob = strings.Fields(`backup prune-backups purge schedule provision-member clear-package
+// withoutJob are the playbooks that neither start or stop a member, nor change a file that a running one reads.
+var withoutJob = strings.Fields(`backup prune-backups purge schedule provision-member clear-package match-version
 	enable-auth disable-auth move-leader promote-member disarm-alarm end-downgrade free-space restore-keys`)
 
 // TestFailuresHasAllPlaybooks finds a playbook that has no job, and that no other one calls.

@@ -91,7 +91,7 @@ task "assert" "settings_fit" {
 
 task "assert" "release_joins" {
   condition     = alltrue([for name, why in local.wrong_releases : why == ""])
-  error_message = join(" ", [for name, why in local.wrong_releases : "${name} has ${why}." if why != ""])
+  error_message = join(" ", [for name, why in local.wrong_releases : "${name} has ${why}: `etcdplay run match-version --var hosts=${name}`." if why != ""])
 }
 
 include "join/no-less-secure" {}

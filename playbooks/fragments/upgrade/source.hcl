@@ -1,7 +1,7 @@
 variable "source" {
   type        = string
   default     = null
-  description = "Where to get etcd: the URL, or the path on this machine, of a binary or a release archive, such as /srv/etcd/{version}/etcd; {arch} is the architecture, such as amd64. Default: in a downgrade the old binary, if the hosts still have it; else the package manager of the hosts if etcd is from a package, else the archives of the etcd project. Containers get their image as before."
+  description = "Where to get etcd: the URL, or the path on this machine, of a binary or a release archive, such as /srv/etcd/{version}/etcd; {arch} is the architecture, such as amd64. Default: in a downgrade the old binary, if the hosts still have it; else the package manager of the hosts if etcd is from a package; else the source in the inventory's install block if that contains {version}; else the archives of the etcd project. Containers get their image as before."
 }
 
 variable "sha256" {

@@ -81,6 +81,7 @@ func TestCopiesHaveTheJobOfTheirOriginal(t *testing.T) {
 			"failed=a", "failed=a even_if_healthy=true",
 			"failed=a replacement=spare", "failed=a replacement=spare even_if_healthy=true",
 		},
+		"match-version":   {"hosts=spare"},
 		"prepare-host":    {"hosts=spare"},
 		"restart-member":  {"member=a"},
 		"restore-keys":    {"prefix=/a"},
