@@ -24,6 +24,8 @@ type Life struct {
 	*Drill
 	// Recorded says that a recorder runs.
 	Recorded bool
+	// Mirror has the options with which an advised command gets etcd without a download.
+	Mirror []string
 	// LastRun is the ID of the last run that was planned.
 	LastRun string
 

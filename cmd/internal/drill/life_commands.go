@@ -53,6 +53,9 @@ func (j Job) replaces(refused Job) bool {
 // chooseAdvice returns the first command of a refusal that can help with the job.
 func (l *Life) chooseAdvice(refusal string, j Job) (Job, bool) {
 	for _, advised := range findCommands(refusal, l.Authority...) {
+		if advised.Name() == "match-version" {
+			advised.Args = append(advised.Args, l.Mirror...)
+		}
 		isChosen := strings.Contains(strings.Join(advised.Args, " "), j.Choice)
 		endsV2 := l.hasV2Key && slices.Contains(advised.Args, "set=enable-v2=false") // which is for a site that does not use it
 		if isChosen && !endsV2 && !slices.Equal(advised.Args, j.Args) {

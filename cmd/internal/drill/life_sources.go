@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -69,7 +70,7 @@ func (l *Life) judgeSources(ctx context.Context, job string) error {
 	return l.noteBackedUp(ctx, last)
 }
 
-// AwaitRecording waits until the recorder, if there is one, has stored the last write.
+// AwaitRecording waits until the recorder, if there is one, has stored the last write, and a backup to begin with.
 func (l *Life) AwaitRecording(ctx context.Context) error {
 	if !l.Recorded {
 		return nil
@@ -84,7 +85,11 @@ func (l *Life) AwaitRecording(ctx context.Context) error {
 		if now := l.original[0].revision; last < now {
 			return fmt.Errorf("revision %d can be restored, but the cluster is at %d", last, now)
 		}
-		return nil
+		v, err := l.check(ctx)
+		if i := slices.IndexFunc(v.warnings, func(f finding) bool { return f.Code == "backup-old" }); i >= 0 {
+			return errors.New(v.warnings[i].Cause)
+		}
+		return err
 	})
 	if err != nil {
 		l.breach(Recovery, "the recorder does not follow: %v", err)

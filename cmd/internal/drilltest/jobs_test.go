@@ -60,6 +60,7 @@ var jobs = []job{
 	{name: "change-address", weight: 2, before: (*life).choosePeerPort, vars: oneMember("hosts"), mustEnd: true},
 	{name: "promote-member", applies: (*life).hasThree, cause: hit{"learner-left", []int{2}}},
 	{name: "prepare-host", applies: (*life).hasSpare, vars: (*life).spareAndAuthority},
+	{name: "match-version", applies: (*life).hasSpare, vars: func(l *life) []string { return []string{list("hosts", l.Spares), l.source()} }},
 	{name: "start-member", before: (*life).stopMember, vars: oneMember("hosts")},
 	{name: "free-space"},
 	{name: "disarm-alarm", cause: hit{"alarm-nospace", []int{1}}, vars: given("alarm=NOSPACE")},
@@ -71,6 +72,7 @@ var jobs = []job{
 	{name: "recover-quorum-v3", weight: 2, applies: (*life).hasExactlyThree, cause: hit{"data-damaged", []int{2, 3}}},
 	{
 		name: "force-new-cluster-v2", weight: 5, applies: func(l *life) bool { return l.HasV2Key && l.hasExactlyThree() }, cause: hit{"data-damaged", []int{2, 3}},
+		before: (*life).installEtcdctl,
 		vars: func(l *life) []string {
 			return []string{"survivor=" + l.Members[0].Host, list("rejoin", l.memberHosts()[1:])}
 		},
@@ -96,7 +98,8 @@ func (j job) prepare(ctx context.Context, l *life) (command drill.Job, err error
 		return l.judge.DeleteKeys(ctx)
 	case j.cause.kind != "":
 		_, _, err = l.cause(ctx, j.cause)
-	case j.before != nil:
+	}
+	if err == nil && j.before != nil {
 		err = j.before(l, ctx)
 	}
 	if j.vars == nil {
@@ -117,9 +120,12 @@ func list(variable string, hosts []string) string { return variable + "=" + stri
 func releaseAt(distance int) func(*life) []string {
 	return func(l *life) []string {
 		program := l.etcds[fmt.Sprint("3.", numberOf(l.minor())+distance)]
-		folder, version := filepath.Split(filepath.Dir(program))
-		return []string{"to=" + version, "source=" + folder + "{version}/etcd"}
+		return []string{"to=" + filepath.Base(filepath.Dir(program)), l.source()}
 	}
+}
+
+func (l *life) source() string {
+	return "source=" + filepath.Join(l.etcds["3.6"], "../../{version}/etcd")
 }
 
 func (l *life) member() drill.Member { return l.Members[l.choose(len(l.Members), "member")] }
@@ -199,6 +205,13 @@ func (l *life) newMembers() []string {
 		return []string{list("new", l.Spares[:2])}
 	}
 	return []string{list("new", l.Spares[:1])}
+}
+
+// installEtcdctl gives the first member the etcdctl of its version, which a real host has with its etcd.
+func (l *life) installEtcdctl(context.Context) error {
+	dir := l.path("hosts", l.Members[0].Host, "opt/bin")
+	script := fmt.Appendf(nil, "#!/bin/sh\nexec '%sctl' \"$@\"\n", l.etcds[l.minor()])
+	return errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(dir+"/etcdctl", script, 0o755))
 }
 
 func (l *life) stopMember(ctx context.Context) error {

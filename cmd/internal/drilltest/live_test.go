@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,6 +58,7 @@ func (b bench) prepareLife(d draw, catalogue []kind) (*life, error) {
 	l.draw.jobs, l.draw.faults = nil, []hit{d.faults[0]}
 	l.judge = drill.NewLife(l.home)
 	l.judge.Kills = 1
+	l.judge.Mirror = []string{"--var", l.source()}
 	s.instruct(l.judge.Drill)
 	return l, nil
 }
@@ -186,18 +186,6 @@ func (l *life) lookAround(ctx context.Context) (err error) {
 	return l.judge.AwaitRecording(ctx)
 }
 
-// updateSpares gives the spare hosts the members' version of the package, which etcdplay leaves to the site.
-func (l *life) updateSpares() (err error) {
-	if !l.draw.debian {
-		return nil
-	}
-	for _, spare := range l.Spares {
-		binary := l.path("hosts", spare, "usr/bin/etcd")
-		err = errors.Join(err, os.Remove(binary), exec.Command("cp", "-P", l.path("hosts", l.Members[0].Host, "usr/bin/etcd"), binary).Run())
-	}
-	return err
-}
-
 // choose returns a number below n that depends only on the seed and the key, so that deleting a job changes no other.
 func (l *life) choose(n int, key ...any) int { return int(sample.Hash(l.draw.seed, key) % uint64(n)) }
 
@@ -240,8 +228,6 @@ func (l *life) take(ctx context.Context, t turn) error {
 		l.restore = l.judge.LastRun
 	case "undo-restore", "recover-quorum-v3", "force-new-cluster-v2":
 		l.restore = ""
-	case "upgrade", "downgrade":
-		return l.updateSpares()
 	case "rotate-ca":
 		return l.adoptNextAuthority()
 	}
