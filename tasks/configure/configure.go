@@ -117,7 +117,11 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 func planEdits(p engine.Planning, a args, s state) (engine.Planned, results) {
 	switch {
 	case !p.Observed:
-		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are defined", Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}
+		summary := "change the settings of the member where they are defined"
+		if a.joins(p.Cluster, p.Host) {
+			summary += ", then start it at each boot"
+		}
+		return engine.Planned{Needed: true, Summary: summary, Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}
 	case s.Problem != "":
 		return engine.Planned{Needed: true, Summary: "cannot be configured"}, s.results()
 	case !s.needed() && !s.Restart && a.OnlyToMend:

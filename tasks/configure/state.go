@@ -63,6 +63,11 @@ func (s state) needed() bool { return len(s.Edits) > 0 || s.Reload || s.Enable }
 // dropinOf returns the name of the drop-in for settings that have no other place.
 func dropinOf(c engine.Cluster) string { return cmp.Or(c.Dropin, "20-etcdplay-member.conf") }
 
+// joins reports whether the host gets a member that the inventory does not list yet.
+func (a args) joins(c engine.Cluster, host string) bool {
+	return len(a.Like) > 0 && !slices.Contains(c.Members, host)
+}
+
 func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 	if a.OnlyToMend && a.Member == nil {
 		return a.observeMend(ctx, l)
@@ -85,7 +90,7 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 		return a.observeBootstrap(ctx, l, c)
 	}
 	attrs := map[string]conn.Attr{}
-	joins := len(a.Like) > 0 && !slices.Contains(l.Cluster.Members, l.Host.Name())
+	joins := a.joins(l.Cluster, l.Host.Name())
 	s.Enable = joins && !c.StartsAtBoot()
 	var m model
 	if own := c.Start().HasMember(); !own && etcdunit.TraitsOf(unit).IsUnit || joins {

@@ -148,6 +148,7 @@ func TestLabBareHosts(t *testing.T) {
 	s.shell(2, "! id etcd")
 	s.etcdplay(0, "repair", "--yes")
 
+	s.expectTexts(s.etcdplay(0, "plan", "scale", "--var", "new=n4"), "start it at each boot")
 	s.planThenRun([]string{"scale", "--var", "new=n4"})
 	s.reboot(1, 2, 3, 4)
 	s.expectMembers(1, 2, 3, 4)
