@@ -43,6 +43,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	}
 	now := m.env.now()
 	exposed := m.exposure.End(now)
+	noQuorum := m.past.Outage + m.exposure.Outage.End(now) // before past is read again, and includes this process
 	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.past.Exposed + exposed, sent: m.sent}
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
 		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, m.newFailure(err)
@@ -70,7 +71,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		m.warn(d)
 	}
 	m.reportParked()
-	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.Outage + m.exposure.Outage.End(now), Blind: m.exposure.Blind, Failure: out.Failure}
+	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: noQuorum, Blind: m.exposure.Blind, Failure: out.Failure}
 	if end.Failure == nil && len(m.owing) > 0 { // the status stays: it says that the run is closed
 		end.Failure = &Failure{Cause: "the run is closed, but its rescue tasks did not finish", Owing: m.owing}
 	}

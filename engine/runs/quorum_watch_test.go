@@ -57,6 +57,31 @@ func TestExposureWhileAMemberRestarts(t *testing.T) {
 	}
 }
 
+func TestOutageOfAnAbortCountsOnce(t *testing.T) {
+	b := newBench(t)
+	var seconds atomic.Int64
+	began := b.env.Identity.StartedAt
+	b.env.Now = func() time.Time { return began.Add(time.Duration(seconds.Load()) * time.Second) }
+	b.env.Survey = func(context.Context, engine.Look, []string) world.Cluster { return village(1) }
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	b.site.after = func(key string) error {
+		seconds.Add(5)
+		if key == "one" {
+			interrupt()
+			return ctx.Err()
+		}
+		return nil
+	}
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one"), b.add("two", "two")}, Rescue: []*engine.Task{b.add("undo", "undone")}})
+	p.Cluster.Endpoints = []string{"http://127.0.0.1:2379"}
+	wantCode(t, Run(ctx, p, b.env, nil, RunOptions{StateDir: b.state}), ExitInterrupted)
+	wantCode(t, Abort(t.Context(), p, b.env, b.record(), ResumeOptions{StateDir: b.state}), ExitOK)
+	if end := b.events[len(b.events)-1]; end.NoQuorum != 10*time.Second || end.Exposed != end.NoQuorum {
+		t.Errorf("got %s without a quorum of %s, want 10s of 10s", end.NoQuorum, end.Exposed)
+	}
+}
+
 // What a killed process has measured is in the times of its lines. The lines of
 // the first case are as version 0.1.0 wrote them.
 func TestExposureOfAKilledProcess(t *testing.T) {
