@@ -40,7 +40,7 @@ func (p *runPhase) restoreResults(ctx context.Context, t *engine.Task, s *engine
 	err := p.past.RestoreResults(p.prefix, t, s)
 	p.mu.Unlock()
 	restored := s.Tasks[t.Name]
-	if err != nil || restored.IsWhollyKnown() {
+	if err != nil || restored.IsWhollyKnown() || !t.Type.Recalls() {
 		return err
 	}
 	address := p.prefix + "task." + t.Name

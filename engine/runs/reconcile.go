@@ -58,10 +58,9 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 	if v, err = history.ConvertDone(x.t, l, v); err != nil {
 		return cty.NilVal, false, err
 	}
-	withheld := len(l.Results.Sensitive) > 0
+	withheld := history.IsWithheld(x.t, l)
 	if history.IsRecalled(x.t, l) {
 		v = x.recall(ctx, v)
-		withheld = false
 	}
 	isOutdated := x.past.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting)
 	if (isOutdated || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {

@@ -287,7 +287,7 @@ func (x *taskRun) bindArguments() error {
 		return ds
 	}
 	if !args.IsWhollyKnown() {
-		return errors.New("an argument has no value")
+		return errors.New("an argument has no value. If it uses a sensitive result from before a resume, which the run journal does not keep, abort this run and start a new one")
 	}
 	x.scrub.AddValue(args)
 	x.args = args

@@ -116,11 +116,20 @@ func IsRecalled(t *engine.Task, l DoneLine) bool {
 	return t.Type.Recalls() && len(l.Results.Sensitive) > 0
 }
 
-// ConvertDone is convertResults for the decoded results of a line. Those that have to be recalled are unknown, and
+// IsWithheld reports whether the line lacks results, so that no later task may refer to this one.
+//
+// A change that lacks only its checksum does not count. That is left out for any file that may contain a secret, and is
+// seldom used, while the change cannot be repeated. So only a task that uses the checksum fails.
+func IsWithheld(t *engine.Task, l DoneLine) bool {
+	lacksOnlyChecksum := t.Call == nil && t.Type.Effect != engine.Read && slices.Equal(l.Results.Sensitive, []string{".sha256"})
+	return len(l.Results.Sensitive) > 0 && !t.Type.Recalls() && !lacksOnlyChecksum
+}
+
+// ConvertDone is convertResults for the decoded results of a line. Unless IsWithheld, those that it lacks are unknown, and
 // not null: a playbook would take null for a key or a setting that does not exist.
 func ConvertDone(t *engine.Task, l DoneLine, v cty.Value) (cty.Value, error) {
 	v, err := convertResults(t, v)
-	if err != nil || !IsRecalled(t, l) {
+	if err != nil || len(l.Results.Sensitive) == 0 || IsWithheld(t, l) {
 		return v, err
 	}
 	attrs := v.AsValueMap()

@@ -88,7 +88,7 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	if err != nil || l.Type != t.Type.Name {
 		return cty.NilVal, false
 	}
-	withheld := len(l.Results.Sensitive) > 0 && !history.IsRecalled(t, l)
+	withheld := history.IsWithheld(t, l)
 	isOutdated := w.resumed.past.IsOutdated(t, w.program, w.prefix, w.resumed.closes)
 	isFinishedRead := l.Status == outcome.OK && t.Type.Effect == engine.Read
 	if isFinishedRead && (isOutdated || withheld) && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) {
