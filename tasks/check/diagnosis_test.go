@@ -320,6 +320,13 @@ func TestDiagnosis(t *testing.T) {
 			},
 			want: "settings",
 		},
+		"restored by a run, which was aborted before the start": {
+			members: 1, change: func(f *fixture) {
+				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
+				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []RunFacts{{ID: "r1"}}
+			},
+			want: "settings",
+		},
 		"one stopped and one damaged": {
 			members: 5, change: func(f *fixture) { damage(f.fail(1)); f.fail(3) },
 			want: "start-member hosts=d; replace-member failed=b",

@@ -94,7 +94,8 @@ func (j *judge) isUndecided() bool {
 func (j *judge) judgeOtherClusters() {
 	for _, h := range j.Hosts {
 		run := j.FindRun(h.RestoredBy)
-		wasRestored := run != nil && run.Succeeded
+		isClosed := run != nil && !run.Open && !run.Going
+		wasRestored := isClosed && (run.Succeeded || len(j.hostsByCluster()) == 1) // an aborted run may have swapped only some hosts
 		if wasRestored && j.PinnedID() != "" && j.hasForeignDatabase(h) {
 			j.add(Critical, "wrong-cluster", wholeCluster, OutdatedID{RunID: run.ID, NewID: h.Data.Cluster}).require(NeedSettings)
 			return
