@@ -61,7 +61,7 @@ locals {
   )
   ways_on = (
     local.is_automatic
-    ? "To continue with the restored cluster, fix the cause and run `etcdplay resume ${run.id}`. To return to the old cluster, run ${local.command}, which needs all hosts, and asks before it gives up any write."
+    ? "To continue with the restored cluster, fix the cause and run `etcdplay resume ${run.id}`, or `etcdplay repair` if the run is closed. To return to the old cluster, run ${local.command}, which needs all hosts, and asks before it gives up any write."
     : "Start a new run once that is resolved. List a host that is permanently lost in the variable lost."
   )
   next_step = task.found.instead == "" ? local.ways_on : task.found.instead

@@ -117,7 +117,7 @@ func checkServerFits(snapshot, server string) error {
 	of, by := parseRelease(snapshot), parseRelease(server)
 	if of != nil && by != nil && slices.Compare(of[:2], by[:2]) > 0 {
 		return dbfile.Refuse(dbfile.CodeVersion, "the snapshot is from etcd %d.%d, which the server %s does not accept. "+
-			"Restore it with etcd %d.%d or later, or use a snapshot from before the upgrade to that version", of[0], of[1], server, of[0], of[1])
+			"Restore it with etcd %d.%d or later, or use a snapshot from before the upgrade to that version, or from after a downgrade", of[0], of[1], server, of[0], of[1])
 	}
 	return nil
 }

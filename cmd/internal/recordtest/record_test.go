@@ -230,7 +230,7 @@ func changeCredentials(c *cluster) {
 	_, err := c.client.UserAdd(c.context(), "app", "a-password")
 	c.check(err)
 	c.await("a backup has the new user", func() bool {
-		_, after, _ := strings.Cut(c.readLog(), "users or roles have changed")
+		_, after, _ := strings.Cut(c.readLog(), "users or roles may have changed")
 		return strings.Contains(after, "The backup is stored")
 	})
 

@@ -110,7 +110,7 @@ func (b *backups) findNeed(ctx context.Context, p position) (why string, isKnown
 		return "", false
 	}
 	if p.OwesBackup {
-		return "users or roles have changed, which a watch does not carry", true
+		return "users or roles may have changed, which a watch does not carry", true
 	}
 	isKnown = true
 	for _, v := range b.verifiers {
