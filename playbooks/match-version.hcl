@@ -11,7 +11,12 @@ headline {
 
 variable "hosts" {
   type        = list(host)
-  description = "The hosts that have another version. None of them may run a member."
+  description = "The hosts that have another version. etcd must not be running on them."
+
+  validation {
+    condition     = length(var.hosts) > 0
+    error_message = "Name at least one host."
+  }
 }
 
 include "upgrade/source" {}
@@ -23,14 +28,27 @@ locals {
 }
 
 phase "survey" {
-  description = "Find out which version the members run."
+  description = "Find out which version the members run, and check that no etcd runs on the hosts."
 
   task "etcd_health" "health" {
-    require = "quorum"
+    require = "none"
 
     postcondition {
-      condition     = !anytrue([for m in self.members : contains(var.hosts[*].name, m.host) if m.version != ""])
-      error_message = "A member runs on one of these hosts. Leave it out: only upgrade and downgrade change the version of a running member."
+      condition     = self.quorum
+      error_message = "The cluster has no quorum, so its version is not certain. Install etcd by hand, in the version that `etcdplay check` names."
+    }
+  }
+
+  task "etcd_service" "found" {
+    on_all = var.hosts
+
+    postcondition {
+      condition = !self.runs && !self.serves
+      error_message = (
+        self.listed
+        ? "A member runs on ${target.name}, so only upgrade and downgrade may change its version. Leave that host out."
+        : "An etcd that is not a member runs on ${target.name}, and may not start again with another version. If nothing needs it, stop it with `etcdplay run stop-stray --var hosts=${target.name}`."
+      )
     }
   }
 }

@@ -53,6 +53,7 @@ type serviceResults struct {
 	Needed    bool   `play:"needed" doc:"Whether it serves, and the cluster has no quorum without it."`
 	Alone     bool   `play:"alone" doc:"Whether it serves, and is the only member."`
 	Listens   bool   `play:"listens" doc:"Whether it serves, and answers at a peer URL that the inventory has for the host."`
+	Runs      bool   `play:"runs" doc:"Whether the unit has a process, of whichever cluster."`
 	Masked    bool   `play:"masked" doc:"Whether the unit is masked."`
 	Disabled  bool   `play:"disabled" doc:"Whether the unit is known not to start at boot. A mask by systemctl hides that."`
 	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or does not belong to a member (Q20), an unfinished run has masked it, or its unit has no file but a mask. Empty if it may be started."`
@@ -70,6 +71,7 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	if err != nil {
 		return r, err
 	}
+	r.Runs = u.ActiveState == "active" || u.MainPID != 0
 	r.Masked, r.Disabled = etcdunit.IsMasked(u) || u.Held, stateOf(u).Disabled
 	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
 	if err != nil {

@@ -59,7 +59,7 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 		return say(strings.Join(h.Program, "; "), "Reinstall etcd on that host.")
 	case diagnose.BinaryIncompatible:
 		return say(fmt.Sprintf("its binary is etcd %s, which is incompatible with cluster version %s", o.Installed, strings.TrimSuffix(o.Required, ".0")),
-			"Install the cluster's etcd version on that host.")
+			"Install the cluster's etcd version on that host."+when(w.HasQuorum() && !h.Supervisor().IsManaged, " The playbook match-version does that."))
 	case diagnose.BinaryRefusesV2:
 		return say("its binary is etcd "+o.Installed+", which does not start with the member's v2 data",
 			"Install etcd 3.5 again on that host, and start it. Before the next upgrade, move the v2 keys to the v3 API and delete them.")
