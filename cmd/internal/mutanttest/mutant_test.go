@@ -80,6 +80,8 @@ func TestMutants(t *testing.T) {
 		switch out, err := m.goTest(t, "-overlay", overlay); {
 		case err == nil:
 			t.Errorf("the bug survives %s:\n%s", m.test, out)
+		case m.pkg == drills && !strings.Contains(out, "BREACH OF RULE"):
+			t.Errorf("the judge names no rule that the bug breaks: %v\n%s", err, out)
 		case !strings.Contains(out, "--- FAIL: "):
 			t.Errorf("no test reports the bug; the code does not compile, crashes or hangs: %v\n%s", err, out)
 		}
@@ -107,9 +109,16 @@ func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
 	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=")
-	if m.pkg == drills { // they build etcdplay, which has to get the bug too
-		cmd.Args = append(cmd.Args, "-timeout=20m")
-		cmd.Env = append(cmd.Env, "ETCDPLAY_SLOW=1", "ETCDPLAY_PROGRAMS=", "GOFLAGS="+os.Getenv("GOFLAGS")+" "+strings.Join(flags, "="))
+	if m.pkg == drills { // their own build of etcdplay would not get the bug
+		programs := t.TempDir()
+		args := slices.Concat([]string{"build", "-buildvcs=false", "-o", programs + "/plain/etcdplay"}, flags, []string{"./cmd/etcdplay"})
+		build := exec.CommandContext(t.Context(), "go", args...)
+		build.Dir = root
+		if out, err := build.CombinedOutput(); err != nil {
+			return string(out), err
+		}
+		cmd.Args = append(cmd.Args, "-count=1", "-timeout=20m")
+		cmd.Env = append(cmd.Env, "ETCDPLAY_SLOW=1", "ETCDPLAY_PROGRAMS="+programs)
 	}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
