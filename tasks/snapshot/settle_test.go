@@ -194,7 +194,7 @@ func TestRestoreOfDamage(t *testing.T) {
 	}{
 		{"a bit", "is damaged: its content has sha256", flipped},
 		{"all pages", "is damaged: its content has sha256", spoilt},
-		{"all pages, with a checksum", "is damaged: its pages do not form a tree", proved},
+		{"all pages, with a checksum", "is damaged: the process that read its pages crashed", proved},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -23,7 +23,8 @@ mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd && chown -R etcd: 
 	l.replaceConfigureRestore(inventory, func() { l.shell(3, "systemctl stop etcd && rm -r /data/etcd") })
 	l.shell(2, "ls /data/etcd/member.replaced-*/snap/db /data/logs/wal.replaced-*/*.wal /data/logs/wal.before-*/*.wal /data/logs/wal/*.wal")
 	for host := 1; host <= 3; host++ {
-		l.prints(host, "readlink /var/lib/etcd; stat -c %U /data/etcd /data/etcd/member/snap/db; ls -d /var/lib/etcd.*/ 2>/dev/null; true", "/data/etcd\netcd\netcd\n")
+		// Only the old settings are kept beside the link.
+		l.prints(host, "readlink /var/lib/etcd; stat -c %U /data/etcd /data/etcd/member/snap/db; ls -d /var/lib/etcd.*/ | grep -vF .originals-; true", "/data/etcd\netcd\netcd\n")
 	}
 }
 
