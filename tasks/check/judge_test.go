@@ -537,7 +537,7 @@ func TestJudge(t *testing.T) {
 		"a backup from before a downgrade": {
 			change: func(f *fixture) {
 				f.addBackups("offsite", time.Hour, nil)
-				f.Backups[0].MaxAge, f.Backups[0].Backups[0].Version = 0, "3.7.0"
+				f.Backups[0].MaxAge, f.Backups[0].Backups[0].Version = 0, "3.8.0"
 			},
 			want: "warning backup-old cluster", cause: "the members' etcd cannot read it", command: "etcdplay run backup",
 		},
