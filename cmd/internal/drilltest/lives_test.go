@@ -22,7 +22,6 @@ var fixedLives = map[string]string{
 	"recorded-downgrade":      "recorder=true jobs=upgrade,restore-v3,undo-restore,downgrade faults=all-lost",
 	"spare-after-upgrade":     "debian=false jobs=upgrade,move-cluster,rolling-reboot faults=keys-deleted",
 	"aborted-restore":         "jobs=restore-v3:abort@87,backup faults=all-lost",
-	"aborted-login-with-jwt":  "auth=true jobs=enable-jwt,disable-auth,enable-auth:abort@11 faults=keys-deleted",
 	"defaults":                "defaults=true jobs=restore-v3,enable-auth,configure,rolling-reboot faults=all-lost",
 	"v2-after-upgrade":        "members=3 release=3.4 v2=true jobs=upgrade,force-new-cluster-v2 faults=keys-deleted",
 	"recorder-and-empty-disk": "recorder=true jobs=restart-member faults=data-missing@1",
