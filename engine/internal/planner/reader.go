@@ -248,7 +248,11 @@ func (r planReader) Unit(ctx context.Context, name string) (conn.Unit, error) {
 	u.Planned = u.NeedDaemonReload && r.host.Reloaded // it then has the files that it has not read yet
 	u.NeedDaemonReload = u.NeedDaemonReload && !r.host.Reloaded
 	if masked, ok := r.host.Masked[name]; ok && masked {
-		u.LoadState, u.UnitFileState = "masked", "masked-runtime"
+		u.LoadState = "masked"
+		isNew := u.FragmentPath == "" && r.createsUnit(name) // so it is known to be disabled
+		if !isNew {
+			u.UnitFileState = "masked-runtime"
+		}
 	} else if ok && u.LoadState == "masked" {
 		u.LoadState, u.UnitFileState = "loaded", "enabled"
 	}
