@@ -69,6 +69,9 @@ type Input struct {
 	// Undeclared says that a value has a secret without being declared sensitive, such as the password in a
 	// URL. It is then Sensitive, and so not recorded, but has no marks.
 	Undeclared bool
+	// IsTimeout says that the variable only sets timeouts of tasks, so that a resumed run may get another value.
+	// It is not set in a called playbook.
+	IsTimeout bool
 }
 
 // SiteChange is one thing in which a site playbook deviates from the one it extends.

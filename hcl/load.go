@@ -58,6 +58,9 @@ type Playbook struct {
 	whole   bool     // all its files were read and merged, so that it can be resolved despite errors
 	uses    sync.Map // *syntax.Expr to *uses, of those that were asked for
 
+	findInfluences sync.Once
+	influences     map[string]influence // by variable; see influenceOf
+
 	ownTemplates map[string][]engine.OwnTemplate // by task
 	planWarnings engine.Diagnostics              // see engine.Program.Warnings
 }

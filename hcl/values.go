@@ -144,6 +144,7 @@ func (a *assigner) listInputs() ([]engine.Input, engine.Diagnostics) {
 			in.Undeclared = len(engine.SecretsIn(in.Value)) > 0
 			in.Sensitive = in.Undeclared
 		}
+		in.IsTimeout = a.p.IsTimeout(v.Name)
 		inputs = append(inputs, in)
 	}
 	return inputs, diag.Sort(a.hideLines(a.found))

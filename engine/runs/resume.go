@@ -77,6 +77,9 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if err := m.noteSkippedHooks(opts.Invocation); err != nil {
 		return nil, release, over(err)
 	}
+	if err := m.recordTimeouts(opts.Invocation); err != nil {
+		return nil, release, over(err)
+	}
 	return m, release, nil
 }
 
@@ -163,6 +166,10 @@ func (r *runner) changedInputs() ([]string, error) {
 	for _, in := range r.program.Inputs {
 		l, ok := before[in.Name]
 		delete(before, in.Name)
+		if ok && isGivenTimeout(in) {
+			continue
+		}
+		wasDeclared := ok
 		if ok && l.Sensitive {
 			seal, err := history.SealValue(r.past.Head.Key, in.Value)
 			if err != nil {
@@ -179,6 +186,9 @@ func (r *runner) changedInputs() ([]string, error) {
 		}
 		if !ok && l.Sensitive && l.Source == "--var" && in.Source != l.Source {
 			return nil, outcome.Errorf(ErrDrift, "the value of variable %s contains a secret, so it was not recorded; pass it again with `--var %[1]s=...`", in.Name)
+		}
+		if !ok && wasDeclared && in.IsTimeout {
+			return nil, outcome.Errorf(ErrDrift, "variable %s has changed since the run was started; to continue with another timeout, pass it with `--var %[1]s=...`", in.Name)
 		}
 		if !ok {
 			other = append(other, "variable "+in.Name)

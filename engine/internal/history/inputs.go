@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // NewRunLine returns the first line of the journal.
@@ -39,6 +41,15 @@ func NewRunLine(p *engine.Program, id engine.Identity, inv Invocation) (runLine,
 		head.Inputs = append(head.Inputs, l)
 	}
 	return head, nil
+}
+
+func (f *State) addOverride(l OverrideLine) {
+	f.overrides = append(f.overrides, l.Text+" ("+l.By+")")
+	for _, assignment := range l.Vars {
+		name, _, _ := strings.Cut(assignment, "=")
+		others := lists.Filter(f.Head.Invocation.Vars, func(v string) bool { return !strings.HasPrefix(v, name+"=") })
+		f.Head.Invocation.Vars = append(others, assignment)
+	}
 }
 
 // SealValue returns a keyed hash of a sensitive value, to detect a changed one.

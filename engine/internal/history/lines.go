@@ -184,6 +184,7 @@ type AnswerLine struct {
 type OverrideLine struct {
 	T    string    `json:"t"` // "override"
 	Text string    `json:"text"`
+	Vars []string  `json:"vars,omitempty"` // timeouts, as NAME=VALUE, that replace those of the run's Invocation
 	By   string    `json:"by"`
 	At   time.Time `json:"at"`
 }

@@ -196,7 +196,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 			f.asked = append(f.asked, Answer{Task: l.Task, Question: l.Question, Answer: l.Answer, Yes: l.Yes, By: l.By, At: l.At})
 		})
 	case "override":
-		return DecodeLine(p, func(l OverrideLine) { f.overrides = append(f.overrides, l.Text+" ("+l.By+")") })
+		return DecodeLine(p, f.addOverride)
 	case "contacts":
 		return DecodeLine(p, f.AddContacts)
 	case "spare":

@@ -29,6 +29,9 @@ func RefuseUnapprovedRest(approved, rest *Plan, past *history.State, format func
 			continue
 		}
 		e.Needed = certain
+		if e.Role == engine.Calls {
+			e.Args = cty.NilVal // they may have other timeouts; the called tasks are compared themselves
+		}
 		if why := WhyUnapproved(approved, &e, past, format); why != "" {
 			return UnapprovedError(rest.Identity.ID, e.Address+": "+why)
 		}

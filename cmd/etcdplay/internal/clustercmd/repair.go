@@ -38,6 +38,9 @@ To renew expired certificates, repair needs a source of new ones: pass ca_file a
 ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.
 A reinstalled host that has etcd gets its first certificates from the same source.
 
+A timeout such as --var health_timeout=30m or --var form_timeout=30m is passed to
+each step whose playbook declares that variable.
+
 Exit code: 0 if the cluster is healthy, 1 if it is not yet. If a step cannot start or is
 interrupted, the exit code is the same as for run.`,
 		Example: `  etcdplay repair
@@ -50,7 +53,7 @@ interrupted, the exit code is the same as for run.`,
 	flags.StringVarP(&r.request.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&r.request.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.BoolVar(&r.request.Dry, "dry-run", false, "show the first step and its plan, and change nothing")
-	flags.StringArrayVar(&r.vars, "var", nil, "set a variable of renew-certificates, `NAME=VALUE`; may be repeated")
+	flags.StringArrayVar(&r.vars, "var", nil, "set a timeout, or a variable of renew-certificates, `NAME=VALUE`; may be repeated")
 	console.AddAnswerFlags(cmd, &r.request)
 	console.AddHookFlag(cmd, &r.request)
 	return cmd
@@ -58,15 +61,19 @@ interrupted, the exit code is the same as for run.`,
 
 // repairCommand is the repair.Cluster of an inventory, and the repair.View of a console.
 type repairCommand struct {
-	ui        *console.Console
-	request   operation.Request // what all steps have in common
-	vars      []string          // for renew-certificates
-	inventory string            // the path of the one in use
-	cluster   string            // its name
+	ui          *console.Console
+	request     operation.Request // what all steps have in common
+	vars        []string          // of --var
+	renewalVars []string          // those of them that are for renew-certificates
+	inventory   string            // the path of the one in use
+	cluster     string            // its name
 }
 
 func (r *repairCommand) run() (err error) {
 	if r.inventory, err = r.ui.Site.ChooseInventory(&r.request.Target, ""); err != nil {
+		return err
+	}
+	if err := r.sortVars(); err != nil {
 		return err
 	}
 	end, err := repair.Run(r, r, r.ui.Site.Ask, r.request)
@@ -99,7 +106,7 @@ func (r *repairCommand) Check() (check.Report, error) {
 	}
 	defer t.close()
 	defer r.ui.Screen.Show()
-	t.renewalVars, r.cluster = r.vars, t.label
+	t.renewalVars, r.cluster = r.renewalVars, t.label
 	r.ui.Screen.Show("  checking the cluster and its hosts")
 	report, err := repair.Settle(in.Ctx,
 		func() (check.Report, error) { return checkOnce(in.Ctx, r.ui, f, t) },

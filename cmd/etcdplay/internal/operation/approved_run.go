@@ -51,7 +51,7 @@ func (op *Operation) holdToPlan(plan func() (*runs.Plan, error)) error {
 	if _, err := plan(); err != nil {
 		return err
 	}
-	began, err := Bind(op.site, Source{Past: r, Target: op.Target, asBegun: true, skipsHooks: op.SkipHooks, job: op.Job})
+	began, err := Bind(op.site, Source{Past: r, Target: op.Target, timeouts: op.Timeouts, asBegun: true, skipsHooks: op.SkipHooks, job: op.Job})
 	if err != nil {
 		return err
 	}

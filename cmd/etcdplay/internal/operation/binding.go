@@ -33,6 +33,7 @@ type Source struct {
 	id        engine.Identity // zero for a new one
 	saved     *planfile.Plan  // with which the files have to agree; may be nil
 	asBegun   bool            // see readInventory
+	timeouts  []string        // see Request
 	job       *Job
 	askValues func(*Missing) ([]string, error)
 
@@ -85,9 +86,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		return nil, err
 	}
 	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound) && !s.IsOfScenario(b.Bound)
-	if src.Advised {
-		src.Vars = toShippedVariables(b.playbook, src.Vars)
-	}
+	src.Vars = src.listVars(b.playbook)
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	b.makePathsAbsolute(&src)
 	if src.Past == nil && src.job == nil { // a job has neither the directory nor the time of its command
@@ -171,7 +170,7 @@ func (src *Source) takeRecorded(s *site.Site) error {
 		}
 	}
 	src.id, src.Playbook, src.skipsHooks = r.Identity, inv.Playbook, src.skipsHooks || inv.SkipHooks
-	src.Target = site.Target{Inventory: inv.Inventory, Cluster: r.Cluster, VarsFiles: inv.VarsFiles, Vars: slices.Concat(inv.Vars, src.Vars)}
+	src.Target = site.Target{Inventory: inv.Inventory, Cluster: r.Cluster, VarsFiles: inv.VarsFiles, Vars: src.Vars}
 	return nil
 }
 

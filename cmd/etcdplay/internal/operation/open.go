@@ -63,7 +63,7 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 
 // openNew opens a playbook, or a saved plan.
 func (op *Operation) openNew(s site.Site) (err error) {
-	src := Source{Playbook: op.Playbook, Target: op.Target, Advised: op.Advised, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job, askValues: op.AskValues}
+	src := Source{Playbook: op.Playbook, Target: op.Target, Advised: op.Advised, timeouts: op.Timeouts, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job, askValues: op.AskValues}
 	switch {
 	case op.Job == nil:
 		op.Saved, err = ReadPlan(op.Playbook)
@@ -116,7 +116,7 @@ func (op *Operation) openPast(s site.Site) (err error) {
 	if err := r.RefuseCopy(); err != nil && op.Job == nil {
 		return err
 	}
-	if op.Binding, err = Bind(s, Source{Past: r, Target: op.Target, asBegun: op.Abort, skipsHooks: op.SkipHooks, job: op.Job}); err != nil {
+	if op.Binding, err = Bind(s, Source{Past: r, Target: op.Target, timeouts: op.Timeouts, asBegun: op.Abort, skipsHooks: op.SkipHooks, job: op.Job}); err != nil {
 		return err
 	}
 	op.Hosts.ExpectKeys(r.Contacts)

@@ -27,8 +27,10 @@ type Request struct {
 	Playbook string
 	site.Target
 	Advised bool // see Source
+	// Timeouts are values, as NAME=VALUE, that the playbook gets only if it declares their variables.
+	Timeouts []string
 	// Past is the run to resume, or with Abort to close. Playbook and target are then those of that
-	// run: the request has only sensitive Vars, since the journal lacks them.
+	// run: the request has only new timeouts, and sensitive Vars, which the journal lacks.
 	Past  *runs.Record
 	Abort bool
 	// IsLastRun says that the operator has not named the run to close, so there is a question in any case.

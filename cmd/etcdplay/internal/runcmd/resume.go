@@ -18,6 +18,9 @@ repeated; for a task that was started but not finished, it checks the live
 cluster to find out whether the task took effect. Without RUN it continues the
 last run. Sensitive variables that were set with --var must be set again.
 
+A variable that only sets timeouts can be changed, as in --var health_timeout=30m.
+A later resume or abort keeps the new value.
+
 For a run that has ended, it runs the remaining "after" tasks of its hooks.`,
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
@@ -62,7 +65,7 @@ without --yes.`,
 func continueRun(ui *console.Console, cmd *cobra.Command, req *operation.Request) {
 	console.AddAnswerFlags(cmd, req)
 	console.AddHookFlag(cmd, req)
-	cmd.Flags().StringArrayVar(&req.Vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
+	cmd.Flags().StringArrayVar(&req.Vars, "var", nil, "change a timeout, or set a sensitive variable again, `NAME=VALUE`; may be repeated")
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if req.Past, err = ui.Site.OpenRun(args...); err != nil {
 			return err

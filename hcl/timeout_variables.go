@@ -1,0 +1,113 @@
+package hcl
+
+import (
+	"slices"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/etcdplay/etcdplay/hcl/check"
+	"github.com/etcdplay/etcdplay/hcl/syntax"
+)
+
+// IsTimeout reports whether a variable sets the timeouts of tasks and decides nothing else, also through locals and
+// in called playbooks. The headline, error messages and validations may mention it.
+func (p *Playbook) IsTimeout(variable string) bool {
+	return p.valid && p.influenceOf(variable) == setsTimeouts
+}
+
+// influence is what depends on a variable. Each value includes the ones before it.
+type influence int
+
+const (
+	setsNothing influence = iota
+	setsTimeouts
+	setsAnything
+)
+
+func (p *Playbook) influenceOf(variable string) influence {
+	p.findInfluences.Do(func() {
+		f := influenceFinder{p: p, variables: map[string]influence{}, locals: map[string]influence{}}
+		for _, phase := range p.Phases {
+			f.add(setsAnything, phase.When, phase.Hosts)
+		}
+		for _, t := range p.Tasks {
+			f.addTask(t.Task)
+		}
+		for _, o := range p.Playbook.Playbook.Outputs {
+			f.add(setsAnything, o.Value)
+		}
+		p.influences = f.variables
+	})
+	return p.influences[variable]
+}
+
+// influenceFinder follows the expressions of one playbook back to its variables.
+type influenceFinder struct {
+	p                 *Playbook
+	variables, locals map[string]influence
+}
+
+func (f *influenceFinder) addTask(t *syntax.Task) {
+	f.add(setsTimeouts, t.Timeout)
+	f.add(setsAnything, t.On, t.OnEach, t.Parallel, t.Become, t.ForEach, t.When)
+	for _, c := range slices.Concat(t.Pre, t.Post) {
+		f.add(setsAnything, c.Condition)
+	}
+	if r := t.Retry; r != nil {
+		f.add(setsAnything, r.Attempts, r.Interval, r.Backoff, r.MaxInterval, r.Until)
+	}
+	callee := f.p.callees[t]
+	for _, arg := range t.Args {
+		switch {
+		case callee != nil && arg.Name == "with":
+			f.addPassed(callee, arg)
+		case t.Type == "assert" && arg.Name == "error_message":
+		default:
+			f.add(setsAnything, arg)
+		}
+	}
+}
+
+// addPassed follows the values of a call. It can tell them apart in an object, a local, and a merge of these.
+func (f *influenceFinder) addPassed(callee *Playbook, with *syntax.Expr) {
+	if items, isObject := check.CallItems(with); isObject {
+		for _, item := range items {
+			f.add(callee.influenceOf(item.Name), item)
+		}
+		return
+	}
+	switch x := with.Expression.(type) {
+	case *hclsyntax.ScopeTraversalExpr:
+		ref := f.p.usesOf(with).refs[0]
+		if ref.Root == "local" && len(ref.Rest) == 0 {
+			f.addPassed(callee, f.p.Local(ref.Name))
+			return
+		}
+	case *hclsyntax.FunctionCallExpr:
+		if x.Name == "merge" {
+			for _, part := range x.Args {
+				f.addPassed(callee, &syntax.Expr{Expression: part})
+			}
+			return
+		}
+	}
+	f.add(setsAnything, with)
+}
+
+// add notes the influence of the variables in the expressions, which may be nil.
+func (f *influenceFinder) add(found influence, expressions ...*syntax.Expr) {
+	for _, x := range expressions {
+		if x == nil {
+			continue
+		}
+		for _, ref := range f.p.usesOf(x).refs {
+			switch {
+			case ref.Root == "var":
+				f.variables[ref.Name] = max(f.variables[ref.Name], found)
+			case ref.Root == "local" && f.locals[ref.Name] < found:
+				f.locals[ref.Name] = found
+				f.add(found, f.p.Local(ref.Name))
+			}
+		}
+	}
+}
