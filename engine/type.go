@@ -266,7 +266,8 @@ type Look struct {
 	// Progress reports how much of something long is done, in bytes; total is 0 if unknown.
 	Progress func(done, total int64)
 
-	// Warn shows the operator a warning that stays on the screen. It is nil outside a run.
+	// Warn shows the operator a warning that stays on the screen. It is nil outside a run, except in a Precheck,
+	// where it adds a warning to the plan and must not be called by several goroutines at once.
 	Warn func(summary, detail string)
 	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
 	// begun its own change, that is the last one. It is nil outside a run.

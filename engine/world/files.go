@@ -13,6 +13,7 @@ type Files struct {
 	entries map[string]entry // by absolute path
 
 	rewritten map[string]*entry // what the model had before MarkRewritten; nil for nothing
+	deleted   []string          // see ListDeleted
 }
 
 type entry struct {
@@ -70,6 +71,26 @@ func (h *Host) EnsureDir(path string) {
 func (h *Host) Remove(path string) {
 	h.forgetTree(path)
 	h.ensureFiles().entries[path] = entry{state: Absent}
+}
+
+// Delete is Remove for a task that frees the disk space of path.
+func (h *Host) Delete(path string) {
+	f := h.ensureFiles()
+	switch state, origin, _ := h.Look(path); state {
+	case Real, Ensured:
+		f.deleted = append(f.deleted, path)
+	case Moved:
+		f.deleted = append(f.deleted, origin)
+	}
+	h.Remove(path)
+}
+
+// ListDeleted returns what Delete has recorded, by the paths on the real host. h may be nil.
+func (h *Host) ListDeleted() []string {
+	if h == nil || h.Files == nil {
+		return nil
+	}
+	return h.Files.deleted
 }
 
 // MarkUnknown records that a task changes path and everything below it, with a result that
@@ -169,7 +190,7 @@ func (f *Files) clone() *Files {
 	if f == nil {
 		return nil
 	}
-	return &Files{entries: maps.Clone(f.entries), rewritten: maps.Clone(f.rewritten)}
+	return &Files{entries: maps.Clone(f.entries), rewritten: maps.Clone(f.rewritten), deleted: slices.Clone(f.deleted)}
 }
 
 // isWithin reports whether p is dir or is below it.

@@ -221,6 +221,6 @@ func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, _ removeResu
 
 func advanceRemove(host, _ string, a removeArgs, r removeResults, w *world.World) {
 	if r.Removed {
-		w.Host(host).Remove(a.Path)
+		w.Host(host).Delete(a.Path)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
@@ -87,6 +88,7 @@ func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadSt
 	if a.SHA256 != nil && *a.SHA256 != s.Want {
 		return s, fmt.Errorf("%s has sha256 %s, expected %s; nothing was sent", a.From, s.Want, *a.SHA256)
 	}
+	capacity.NoteUpload(l, a.Path, s.Bytes)
 	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil {
 		return s, err
 	}

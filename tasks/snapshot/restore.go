@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -34,6 +35,10 @@ func Restore() *engine.Type {
 		Check: checkRestore, Observe: observeRestore, Plan: planRestore, Guard: guardRestore, Apply: applyRestore,
 		Settle: settleRestore, Verify: verifyRestore, Advance: advanceRestore,
 		Footprint: footprintOfRestore,
+		Precheck: func(ctx context.Context, l engine.Look, a restoreArgs, _ *world.World) error {
+			capacity.NoteRestore(ctx, l, a.Snapshot) // for the members that join afterwards
+			return nil
+		},
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -25,7 +24,7 @@ import (
 
 // precheckStart refuses a plan whose new or restored member could not start.
 func precheckStart(ctx context.Context, l engine.Look, a unitArgs, w *world.World) error {
-	if l.Host == nil || !a.starts() || a.Unit != l.Cluster.Unit {
+	if !a.starts() || a.Unit != l.Cluster.Unit {
 		return nil
 	}
 	m, planned := w.Cluster.OnHost(l.Host.Name()), w.Hosts[l.Host.Name()]
@@ -56,7 +55,6 @@ type firstStart struct {
 }
 
 func (f *firstStart) findProblems(ctx context.Context, joins bool) ([]string, error) {
-	f.Host = conn.Remember(f.Host)
 	c, err := etcdunit.ReadConfiguration(ctx, f.Host, f.Cluster.Unit, "")
 	if err != nil || c.Unclear() != "" || !c.Starts() {
 		return nil, err // the task that writes the settings reports the others

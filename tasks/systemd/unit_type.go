@@ -25,6 +25,7 @@ func Unit() *engine.Type {
 			"Under Compose, the plan lists how the next container differs, and the task is refused if a value from a shell or a network that was connected by hand would be lost. " +
 			"After a restart, the process has to show the settings that the run wrote, the expected database, and the peer connections that it had before. " +
 			"The plan refuses the first start of a member that it adds or restores if that would fail: because of its settings, etcd version, certificates, or old data. " +
+			"It also refuses a new member whose database and WAL do not fit on its host, and warns if the space is tight. " +
 			"Before a member starts without data, the run measures the fsync time where its WAL will be, and warns if that is above etcd's limit. " +
 			"Under kubeadm, the unit etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until the API server is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
@@ -85,7 +86,7 @@ func precheckMember(ctx context.Context, l engine.Look, a unitArgs, w *world.Wor
 	if err := precheckContainer(ctx, l, a); err != nil {
 		return err
 	}
-	return precheckStart(ctx, l, a, w)
+	return precheckFirstStart(ctx, l, a, w)
 }
 
 func guardMember(host string, a unitArgs, s memberState, w *world.World) world.Verdict {
