@@ -267,6 +267,9 @@ type Unit struct {
 	Environment      []string   // effective NAME=value, without those of EnvironmentFile=
 	EnvironmentFiles []string
 
+	// TimeoutStart is how long a start may take before it is ended; zero if there is no limit.
+	TimeoutStart time.Duration
+
 	// Held means that starts of the unit are put off. See Holder.
 	Held bool
 

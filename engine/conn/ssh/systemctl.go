@@ -126,7 +126,7 @@ func (h *Host) busctlService(ctx context.Context, u *conn.Unit) error {
 	object := "/org/freedesktop/systemd1/unit/" + dbus.PathBusEscape(u.Name)
 	r, err := h.Query(ctx, conn.Command{Argv: []string{
 		"busctl", "--json=short", "get-property", "org.freedesktop.systemd1", object,
-		"org.freedesktop.systemd1.Service", "ExecStart", "Environment", "EnvironmentFiles",
+		"org.freedesktop.systemd1.Service", "ExecStart", "Environment", "EnvironmentFiles", "TimeoutStartUSec",
 	}})
 	if err != nil {
 		return err
@@ -135,8 +135,8 @@ func (h *Host) busctlService(ctx context.Context, u *conn.Unit) error {
 		return fmt.Errorf("busctl: exit code %d: %s", r.ExitCode, prose.LastLine(string(r.Stderr)))
 	}
 	lines := bytes.Split(bytes.TrimSpace(r.Stdout), []byte("\n"))
-	if len(lines) != 3 {
-		return fmt.Errorf("busctl printed %d properties instead of 3", len(lines))
+	if len(lines) != 4 {
+		return fmt.Errorf("busctl printed %d properties instead of 4", len(lines))
 	}
 	var commands, files struct {
 		Data [][]json.RawMessage `json:"data"`
@@ -144,12 +144,15 @@ func (h *Host) busctlService(ctx context.Context, u *conn.Unit) error {
 	var environment struct {
 		Data []string `json:"data"`
 	}
-	for i, into := range []any{&commands, &environment, &files} {
+	var limit struct {
+		Data uint64 `json:"data"`
+	}
+	for i, into := range []any{&commands, &environment, &files, &limit} {
 		if err := json.Unmarshal(lines[i], into); err != nil {
 			return fmt.Errorf("busctl printed invalid JSON: %w", err)
 		}
 	}
-	u.Environment = environment.Data
+	u.Environment, u.TimeoutStart = environment.Data, systemd.Timeout(limit.Data)
 	for _, c := range commands.Data {
 		var argv []string
 		if len(c) > 1 && json.Unmarshal(c[1], &argv) == nil {

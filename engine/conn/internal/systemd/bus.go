@@ -11,6 +11,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -145,6 +146,7 @@ func parseUnit(name string, p map[string]any) conn.Unit {
 		FragmentPath:     property[string](p, "FragmentPath"),
 		DropInPaths:      property[[]string](p, "DropInPaths"),
 		Environment:      property[[]string](p, "Environment"),
+		TimeoutStart:     Timeout(property[uint64](p, "TimeoutStartUSec")),
 	}
 	if id := property[[]byte](p, "InvocationID"); len(id) == 16 {
 		u.InvocationID = hex.EncodeToString(id)
@@ -176,6 +178,14 @@ func InvocationByTime(activeState string, started uint64) string {
 		return ""
 	}
 	return fmt.Sprintf("%032x", started)
+}
+
+// Timeout converts a limit of systemd. Its "infinity" becomes zero.
+func Timeout(microseconds uint64) time.Duration {
+	if microseconds > math.MaxInt64/1000 {
+		return 0
+	}
+	return time.Duration(microseconds) * time.Microsecond
 }
 
 // property returns a property as a T. The result is zero if the property has another

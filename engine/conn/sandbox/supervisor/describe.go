@@ -41,6 +41,9 @@ func (s *service) properties() (conn.Unit, error) {
 	if svc := s.unit.svc; svc != nil && s.unit.state == "loaded" {
 		u.Type, u.FragmentPath, u.DropInPaths = svc.Type, svc.Fragment, svc.DropIns
 		u.ExecStart, u.Environment = svc.ExecStartArgv(), svc.EffectiveEnvironment()
+		if svc.TimeoutStart != unitfile.Infinity {
+			u.TimeoutStart = svc.TimeoutStart
+		}
 		for _, f := range svc.EnvironmentFiles {
 			u.EnvironmentFiles = append(u.EnvironmentFiles, f.Path)
 		}

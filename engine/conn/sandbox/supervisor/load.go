@@ -107,6 +107,9 @@ func (s *service) reloadFiles() {
 			next.svc = s.unit.svc
 		}
 		s.unit = next
+		if s.state == startPre || s.state == starting || s.state == startPost {
+			s.limitStart()
+		}
 	})
 }
 

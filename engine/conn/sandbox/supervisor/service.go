@@ -88,6 +88,7 @@ type service struct {
 	timerGeneration int // of timer; a replaced timer that fires late is ignored
 
 	invocation     string
+	began          time.Time // the latest start
 	mainPID        int
 	exitStatus     int
 	nRestarts      int
@@ -264,9 +265,19 @@ func (s *service) beginStart() {
 			return
 		}
 	}
-	s.setTimer(u.TimeoutStart, func() { s.timedOut("start") })
+	s.began = time.Now()
+	s.limitStart()
 	s.state = startPre
 	s.runStartCommands(u.ExecStartPre, s.startMain)
+}
+
+// limitStart applies TimeoutStartSec= to the start that is under way.
+func (s *service) limitStart() {
+	left := s.unit.svc.TimeoutStart
+	if left != unitfile.Infinity {
+		left -= time.Since(s.began)
+	}
+	s.setTimer(left, func() { s.timedOut("start") })
 }
 
 // hitsStartLimit reports whether this start exceeds the start limit. If not, it counts the
