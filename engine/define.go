@@ -100,6 +100,7 @@ type taskImpl interface {
 	effect(args cty.Value) Effect
 	reach(args cty.Value) Reach
 	usual(args cty.Value) Usual
+	watcher(args cty.Value) Watcher
 	unobserved(args cty.Value) cty.Value
 	check(args cty.Value) error
 	observe(ctx context.Context, l Look, args cty.Value) (State, error)

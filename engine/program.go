@@ -229,6 +229,9 @@ type Task struct {
 	// StaysDone says that the task is not run again if its phase begins again. It was written for a phase
 	// without rescue and always, and a site has added them.
 	StaysDone bool
+	// TimeoutIsDefault says that Timeout is the shipped default of a variable. Like the default of the type, it then
+	// begins again whenever a Watcher sees progress. Any other Timeout limits the whole task.
+	TimeoutIsDefault bool
 
 	On       Expr // nil, or yields one host
 	OnEach   Expr // nil, or yields a list of hosts

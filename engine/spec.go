@@ -104,6 +104,10 @@ type Spec[A, S, R any] struct {
 	// run repeats the task until its timeout, or as its retry block says. An error that wraps ErrStop ends that.
 	Await func(a A, r R) error
 
+	// Watch returns a new Watcher if the task waits for work whose progress can be seen; else nil. Unknown arguments
+	// are zero.
+	Watch func(a A) Watcher
+
 	// Plan says what would be done and yields the results it predicts. It is
 	// pure. For a read type it only says what will be read (Summary).
 	Plan func(p Planning, a A, s S) (Planned, R)

@@ -269,6 +269,9 @@ type Look struct {
 	// Warn shows the operator a warning that stays on the screen. It is nil outside a run, except in a Precheck,
 	// where it adds a warning to the plan and must not be called by several goroutines at once.
 	Warn func(summary, detail string)
+	// Extend leaves the task at least d for work that grows with the database, and whose progress cannot be seen. It
+	// does not extend a timeout that an operator or a site has set. It is nil outside a run.
+	Extend func(d time.Duration)
 	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
 	// begun its own change, that is the last one. It is nil outside a run.
 	Earlier func() ([]Step, error)
@@ -288,6 +291,9 @@ type Hands struct {
 	// Stop is closed when the operator has asked to stop after this task. A long change that can be resumed may end
 	// earlier, with an error that wraps runs.ErrInterrupted. It may be nil.
 	Stop <-chan struct{}
+	// Afterwards postpones work that only informs the operator until the last task has ended, so that it does not
+	// prolong an outage. The work is not recorded, and is dropped if the run is interrupted. It is nil outside a run.
+	Afterwards func(inform func(ctx context.Context))
 }
 
 // GuardAgain asks the task's guard again, if the survey that it has judged has become old. An Apply that has
@@ -348,6 +354,9 @@ type Planned struct {
 	// Unused says, by the name of an argument, why the task does not use it on this host, and how to force that.
 	// A plan shows these sentences if the argument comes from a template of the site.
 	Unused map[string]string
+	// Usual replaces that of the type, unless it is zero. Its share for the database is expected even if earlier runs
+	// were faster, since they may have had less data.
+	Usual Usual
 }
 
 // Action is a few words for the top of a plan. Actions with the same Do are shown together:

@@ -62,6 +62,7 @@ func (b binder) bindPlaybook(p *Playbook, names map[string]cty.Value, inputs []e
 	}
 	bound := p.newBindings(names, vars)
 	bound.dir, bound.hostsDiffer = b.dir, b.cluster.Setups != nil
+	bound.inputs, bound.caller = inputs, b.caller
 	found := bound.checkValidations()
 	for i := range found {
 		found[i].Notes = append(found[i].Notes, notes...)
@@ -85,6 +86,7 @@ type binder struct {
 	cluster engine.Cluster
 	digest  string // of what the inventory says about it
 	dir     string // see Values.Dir
+	caller  call
 }
 
 // newBinder returns a binder for the cluster of that name in an inventory; "" means its
@@ -238,7 +240,8 @@ func (b binder) buildTasks(bound *bindings, list []*syntax.Task) []*engine.Task 
 			Post:     buildConditions(bound, t.Post),
 			Range:    *diag.Range(t.Range),
 
-			Templates: bound.playbook.ownTemplates[t.Name],
+			TimeoutIsDefault: bound.isShippedDefault(t.Timeout),
+			Templates:        bound.playbook.ownTemplates[t.Name],
 		}
 		if r := t.Retry; r != nil {
 			task.Retry = &engine.Retry{
@@ -250,7 +253,7 @@ func (b binder) buildTasks(bound *bindings, list []*syntax.Task) []*engine.Task 
 			}
 		}
 		if callee := bound.playbook.callees[st]; callee != nil {
-			task.Call = b.buildCall(callee, t)
+			task.Call = b.buildCall(callee, bound, t)
 		}
 		tasks = append(tasks, task)
 	}
@@ -266,7 +269,8 @@ func buildConditions(bound *bindings, list []*syntax.Condition) []engine.Conditi
 }
 
 // buildCall returns the call of a playbook, which is bound again for each round.
-func (b binder) buildCall(callee *Playbook, t *check.Task) *engine.Call {
+func (b binder) buildCall(callee *Playbook, bound *bindings, t *check.Task) *engine.Call {
+	b.caller = call{bound, t}
 	source, _ := literalString(t.Arg("source").Expression)
 	outputs := make(map[string]cty.Type, len(callee.Outputs))
 	for name, v := range callee.Outputs {

@@ -25,6 +25,8 @@ type bindings struct {
 	vars     map[string]cty.Value
 	roots    map[string]cty.Value // host, group, cluster, localhost, run
 	dir      string               // see Values.Dir
+	inputs   []engine.Input       // where vars come from
+	caller   call
 
 	// hostsDiffer says that the value of cluster depends on the host of the task, see on.
 	hostsDiffer bool

@@ -67,18 +67,20 @@ type Playbook struct {
 
 // loader loads a playbook and those that it calls, which share it.
 type loader struct {
-	types          *check.Types
-	tool           string
-	read           func(path string) ([]byte, error)
-	shipped        fs.FS         // may be nil
-	cache          *syntax.Cache // may be nil
-	sources        map[string][]byte
-	templates      *eval.Templates
-	siteFolders    []string        // in which a site may expect its templates to be found
-	borrowed       map[string]bool // the paths of templates that do not exist, for which shipped ones are taken
-	folders        map[string]*check.Folder
-	loaded         map[string]*Playbook // called playbooks by path; nil for one that cannot be loaded
-	calleeFindings engine.Diagnostics   // in called playbooks
+	types       *check.Types
+	tool        string
+	read        func(path string) ([]byte, error)
+	shipped     fs.FS         // may be nil
+	cache       *syntax.Cache // may be nil
+	sources     map[string][]byte
+	templates   *eval.Templates
+	siteFolders []string        // in which a site may expect its templates to be found
+	borrowed    map[string]bool // the paths of templates that do not exist, for which shipped ones are taken
+
+	shippedVariables sync.Map // answers of isShippedVariable, by the text of the declaration
+	folders          map[string]*check.Folder
+	loaded           map[string]*Playbook // called playbooks by path; nil for one that cannot be loaded
+	calleeFindings   engine.Diagnostics   // in called playbooks
 }
 
 // Load reads the playbook at path and those that it calls, and checks everything that does

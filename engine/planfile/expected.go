@@ -1,6 +1,7 @@
 package planfile
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -27,7 +28,7 @@ func ReadDurations(stateDir, cluster string) func(e *runs.Entry) *Expected {
 			return nil
 		}
 		x := past().expect(e)
-		x.Most = e.Timeout.Seconds()
+		x.Most, x.WithoutProgress = e.Timeout.Seconds(), e.WithoutProgress
 		return x
 	}
 }
@@ -77,9 +78,13 @@ func (past pastTimes) expect(e *runs.Entry) *Expected {
 	name := runs.TaskName(e.Address)
 	for _, where := range []like{{name: name, host: e.Host}, {name: name}, {name: name, anywhere: true}, {}, {anywhere: true}} {
 		l.name, l.host, l.anywhere = where.name, where.host, where.anywhere
-		if times := past[l]; len(times) > 0 {
-			return medianOf(times)
+		if len(past[l]) == 0 {
+			continue
 		}
+		if median := medianOf(past[l]); median.Seconds >= secondsForData(e.Usual, e) {
+			return median
+		}
+		break
 	}
 	return usually(e)
 }
@@ -92,8 +97,8 @@ func usually(e *runs.Entry) *Expected {
 	if e.Definition == nil {
 		return &Expected{Unsure: true}
 	}
-	u := e.Definition.UsualOf(e.Args)
-	x := &Expected{Seconds: roundSeconds(u.Seconds + u.PerGiB*float64(e.Bytes)/(1<<30)), Unsure: u.Unsure}
+	u := cmp.Or(e.Usual, e.Definition.UsualOf(e.Args))
+	x := &Expected{Seconds: roundSeconds(u.Seconds + secondsForData(u, e)), Unsure: u.Unsure}
 	if u.PerGiB > 0 {
 		x.Bytes = e.Bytes
 	}
@@ -101,6 +106,10 @@ func usually(e *runs.Entry) *Expected {
 		x.Unsure = true
 	}
 	return x
+}
+
+func secondsForData(u engine.Usual, e *runs.Entry) float64 {
+	return u.PerGiB * float64(e.Bytes) / (1 << 30)
 }
 
 // medianOf returns the median of durations, and from how many runs they are.

@@ -114,3 +114,13 @@ func TestExpected(t *testing.T) {
 		t.Errorf("a snapshot of 2 GiB: got %+v, want 17 s", got)
 	}
 }
+
+func TestEarlierRunsHadLessData(t *testing.T) {
+	past := sortTimes([]runs.TaskTime{{Cluster: "prod", Type: "systemd_unit", Changed: true, Elapsed: 2 * time.Second}}, "prod")
+	for bytes, want := range map[int64]float64{1 << 20: 2, 8 << 30: 160} {
+		e := &runs.Entry{Type: "systemd_unit", Definition: &engine.Type{}, Needed: true, Usual: engine.Usual{PerGiB: 20}, Bytes: bytes}
+		if got := past.expect(e).Seconds; got != want {
+			t.Errorf("%d bytes: got %g s, want %g", bytes, got, want)
+		}
+	}
+}

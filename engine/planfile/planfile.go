@@ -201,6 +201,8 @@ type Expected struct {
 	// such a task usually takes.
 	Runs int     `json:"runs,omitempty"`
 	Most float64 `json:"most"` // seconds after which the task is given up
+	// WithoutProgress says that Most counts only the time without progress.
+	WithoutProgress bool `json:"without_progress,omitempty"`
 	// Bytes is the size of the data from which it was estimated, and Unsure says that it takes
 	// longer, by the size of data that the plan does not know.
 	Bytes  int64 `json:"bytes,omitempty"`

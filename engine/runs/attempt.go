@@ -106,9 +106,7 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 		case x.stopping():
 			return cty.NilVal, fmt.Errorf("%w: %w", ErrInterrupted, err)
 		}
-		x.emit(x.newEvent(TaskProgress, func(e *Event) {
-			e.Message = describeRetry(err, x.attempt, a.most, wait)
-		}))
+		x.say(describeRetry(err, x.attempt, a.most, wait))
 		if werr := x.waitUnlessStopped(ctx, wait); werr != nil {
 			return cty.NilVal, engine.Tag(err, werr)
 		}
@@ -357,7 +355,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		look.Quiet = x.endQuiet()
 		return x.makeChange(ctx, host, look)
 	}
-	hands := engine.Hands{Look: look, Host: host, Stop: x.stopped()}
+	hands := engine.Hands{Look: look, Host: host, Stop: x.stopped(), Afterwards: x.postpone}
 	hands.Guard = func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }
 	results, err := x.applyAndVerify(ctx, hands, state, planned)
 	x.unmarkMemberStopping(err)

@@ -176,6 +176,7 @@ type taskRun struct {
 	began   time.Time
 	shown   bool
 	attempt int
+	clock   *taskClock      // nil until it is run
 	others  <-chan struct{} // see Look.Failed
 	changed bool
 	how     How
@@ -341,30 +342,6 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 		x.format(planned.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
 }
 
-// withTimeout runs the task within its timeout, retries included. A call and a question have
-// no default timeout.
-func (x *taskRun) withTimeout(ctx context.Context) (cty.Value, error) {
-	limit, ds := evaluate.Duration(x.t.Timeout, x.scope, x.t.Type.Timeout)
-	if ds.HasErrors() {
-		return cty.NilVal, ds
-	}
-	tctx, cancel := context.WithCancel(ctx)
-	if x.t.Timeout != nil || x.t.Type.Role == engine.Plain {
-		cancel()
-		tctx, cancel = context.WithTimeout(ctx, limit)
-	}
-	defer cancel()
-	v, err := x.runByRole(tctx)
-	switch {
-	case err == nil || errors.Is(err, errAborted):
-	case ctx.Err() != nil && !errors.Is(err, ErrState):
-		return cty.NilVal, fmt.Errorf("%w: %w", ErrInterrupted, err)
-	case errors.Is(tctx.Err(), context.DeadlineExceeded) && outcome.StatusOf(err) == Failed && !errors.Is(err, ErrState):
-		return cty.NilVal, fmt.Errorf("timed out after %s: %w", limit.Round(time.Millisecond), err)
-	}
-	return v, err
-}
-
 // connectHost connects to the task's host; nil if it has none.
 func (x *taskRun) connectHost(ctx context.Context) (conn.Host, error) {
 	if x.host == "" {
@@ -399,13 +376,11 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 		l.Host = observe.ReadOnly{Reader: h}
 	}
 	l.Failed, l.Earlier = x.others, x.listEarlier
-	l.RollsBack = x.rollsBack()
+	l.RollsBack, l.Extend = x.rollsBack(), x.extend
 	l.Warn = func(summary, detail string) {
 		x.warn(engine.Diagnostic{Severity: engine.Warning, Summary: summary, Detail: detail})
 	}
-	l.Say = func(format string, args ...any) {
-		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = prose.OneLine(fmt.Sprintf(format, args...)) }))
-	}
+	l.Say = func(format string, args ...any) { x.say(prose.OneLine(fmt.Sprintf(format, args...))) }
 	l.Progress = limitProgress(func(done, total int64) {
 		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Done, e.Total = done, total }))
 	})

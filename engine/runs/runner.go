@@ -69,6 +69,8 @@ type runner struct {
 	spared   []string        // those that were skipped, because somebody else has added the member
 	owing    []string        // tasks of rescue and always that should have changed something, and failed
 
+	postponed []func(context.Context) // see engine.Hands.Afterwards
+
 	suspensions suspensions
 	compared    sync.Once
 	settling    bool  // an earlier process left something open
@@ -240,6 +242,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 		}
 		err = cmp.Or(err, r.endHooks(ctx, err))
 		end()
+		r.runPostponed(ctx)
 	}
 	var outs []PlannedOutput
 	if err == nil {

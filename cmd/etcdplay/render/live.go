@@ -27,13 +27,15 @@ type live struct {
 // takeProgress notes the task's progress, and prints it on a screen without live lines.
 func (l *live) takeProgress(ev runs.Event, s *Screen) {
 	l.waiting = cmp.Or(ev.Message, l.waiting)
-	if ev.Total > 0 || ev.Done > 0 {
+	hasBytes := ev.Total > 0 || ev.Done > 0
+	if hasBytes && ev.Message == "" { // else the message describes them
 		if ev.Total != l.total || ev.Done < l.done { // another file
 			l.first, l.bar = ev, nil
 		}
 		l.done, l.total = ev.Done, ev.Total
 	}
-	if !s.Live && ev.Time.Sub(l.told) >= plainEvery {
+	pause := min(max(ev.Time.Sub(l.since)/10, plainEvery), time.Minute) // so that an hour does not fill a log
+	if !s.Live && ev.Time.Sub(l.told) >= pause {
 		l.told = ev.Time
 		s.Tell(beneath + l.describe(ev.Time) + l.describeRest(ev.Time) + "\n")
 	}
@@ -46,12 +48,26 @@ func (r *Reporter) drawLive(now time.Time) {
 	}
 	lines := r.folding.lines
 	if len(r.running) > 0 {
-		lines = append(slices.Clip(lines), r.running[0].liveLine(now, len(r.running)-1))
+		lines = append(slices.Clip(lines), r.liveRows(now)...)
 	}
 	if r.Below != nil {
 		lines = append(slices.Clip(lines), r.Below(now)...)
 	}
 	r.Screen.Show(lines...)
+}
+
+// liveRows breaks the live line into a few rows, since its figures are at the end. A bar stays whole.
+func (r *Reporter) liveRows(now time.Time) []string {
+	const mostRows, hang = 3, 4
+	line := r.running[0].liveLine(now, len(r.running)-1)
+	if r.running[0].total > 0 {
+		return []string{line}
+	}
+	rows := breakLine(Paint{screen: r.Screen}.withoutSecrets(line), r.Screen.width()-1, hang)
+	if len(rows) > mostRows { // the screen cuts the last row, and marks that
+		return append(rows[:mostRows-1], strings.Join(rows[mostRows-1:], ""))
+	}
+	return rows
 }
 
 // liveLine returns the task's live line. others is how many more tasks are running.

@@ -29,6 +29,9 @@ func describeExpected(x *planfile.Expected) string {
 	if x.Most > 0 {
 		text += "; times out after " + seconds(x.Most)
 	}
+	if x.WithoutProgress {
+		text += " without progress"
+	}
 	return text
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// In a plain output (a file, a pipe, a CI log), a waiting task has a line this often.
+// In a plain output (a file, a pipe, a CI log), a waiting task has a line this often at first.
 const plainEvery = 5 * time.Second
 
 // messageWidth is how much of a long message is below a task's line. The end of the run

@@ -117,6 +117,21 @@ func TestRunOnATerminal(t *testing.T) {
 	}
 }
 
+func TestTransferIsShown(t *testing.T) {
+	const text = "demo-etcd-2 is receiving a snapshot from the leader: 1.0 GiB of 8.0 GiB, at 10 MiB/s, which will take about 11m57s more"
+	events := []runs.Event{{Kind: runs.TaskStart, Address: "task.start", Time: time.Unix(0, 0)}}
+	for second := range int64(3600) {
+		events = append(events, runs.Event{Kind: runs.TaskProgress, Address: "task.start", Time: time.Unix(second, 0), Message: text, Done: 1 << 30, Total: 8 << 30})
+	}
+	_, log := tell(events, false)
+	if lines := strings.Count(log, "s  "+text+"\n"); lines < 60 || lines > 100 || strings.Contains(log, "bytes") {
+		t.Errorf("got %d lines in an hour, want 60 to 100 with only the message:\n%s", lines, log)
+	}
+	if _, terminal := tell(events[:2], true); !strings.Contains(terminal, "11m57s more") {
+		t.Errorf("the terminal cuts off the time that is left: %q", terminal)
+	}
+}
+
 func TestScreenScrubsAndSurvives(t *testing.T) {
 	var err bytes.Buffer
 	s := &Screen{Out: brokenPipe{}, Err: &err}

@@ -233,3 +233,6 @@ func Number(e engine.Expr, s *engine.Scope, otherwise float64) (float64, engine.
 	f, _ := v.AsBigFloat().Float64()
 	return f, ds
 }
+
+// HasDefaultTimeout reports whether no operator and no site has chosen the timeout of a task.
+func HasDefaultTimeout(t *engine.Task) bool { return t.Timeout == nil || t.TimeoutIsDefault }

@@ -139,6 +139,9 @@ type Entry struct {
 	Timeout  time.Duration // after which the task is given up; zero if it never is
 	Parallel int           // how many rounds of the task run at the same time; zero means one
 	Bytes    int64         // of the largest database, for what takes longer with more data; zero if not known
+	Usual    engine.Usual  // see engine.Planned
+	// WithoutProgress says that Timeout counts only the time without progress.
+	WithoutProgress bool
 	// Halfway is the cluster after the change, nil for a task that changes nothing; Cleanup is
 	// what an abort would run if the run ended at this task.
 	Halfway *world.Halfway

@@ -32,6 +32,8 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, MaskDetails(planned.Details)
 	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
+	e.Usual = planned.Usual
+	e.WithoutProgress = evaluate.HasDefaultTimeout(t) && t.Type.NewWatcher(args) != nil
 	e.templates = judgeTemplates(t, planned.Unused)
 	w.addWarnings(planned.Warnings)
 	if e.Effect == engine.Read {
