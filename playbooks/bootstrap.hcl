@@ -23,7 +23,7 @@ variable "etcd" {
 
 variable "form_timeout" {
   default     = "3m"
-  description = "How long the members may take to find each other and become healthy."
+  description = "How long the members may take to find each other and become healthy. The default counts only the time without progress; a value that you set limits the total."
 }
 
 include "certificates/first" {}

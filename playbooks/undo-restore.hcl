@@ -27,7 +27,7 @@ variable "lost" {
 
 variable "health_timeout" {
   default     = "5m"
-  description = "How long the old members may take to serve again."
+  description = "How long the old members may take to serve again. The default counts only the time without progress; a value that you set limits the total."
 }
 
 variable "unless_serving" {

@@ -80,7 +80,7 @@ var layers = []layer{
 	{path: inCheck + "probe", ours: append([]string{inCheck + "facts", "tasks/etcdunit"}, tasksMay...)},
 	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "engine/conn/ssh", "tasks/etcd2", "tasks/salvage", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/onhost", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
 	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...), others: []string{"github.com/hashicorp/go-version"}},
-	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
+	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/progress", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
 	{path: "tasks/check", ours: append([]string{inCheck, "tasks/internal/recovery", "tasks/backup", "tasks/configure", "tasks/etcd"}, tasksMay...)},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/configure", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/flags"}, tasksMay...)},
@@ -110,6 +110,7 @@ var layers = []layer{
 	{path: "tasks/internal/compaction", ours: []string{"engine", "tasks/etcdunit"}},
 	{path: "tasks/internal/compose", ours: []string{"engine", "engine/conn", "engine/world", "tasks/internal"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/internal/etcdlog", ours: []string{"engine/conn"}},
+	{path: "tasks/internal/progress", ours: []string{"engine", "engine/size", "tasks/internal"}},
 	{path: "tasks/internal/quorum", ours: []string{"engine/world"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/route", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "tasks/internal"}},
@@ -207,7 +208,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

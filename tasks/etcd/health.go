@@ -29,6 +29,7 @@ func healthType() *engine.Type {
 		Observe:   connect.Observe(access.For, observeHealth),
 		Report:    func(_ HealthArgs, s healthState) HealthResults { return newHealthResults(s) },
 		Await:     awaitHealth,
+		Watch:     watchHealth,
 		Plan: func(p engine.Planning, _ HealthArgs, s healthState) (engine.Planned, HealthResults) {
 			if !p.Observed {
 				s = predictedHealth(p.World)

@@ -27,6 +27,20 @@ func (m MemberHealth) isCalled(name string) bool {
 	return m.Host == name || m.ID == memberlist.CanonicalID(name)
 }
 
+// watchHealth follows the members that the task waits for. It leaves those alone that did not serve before.
+func watchHealth(a HealthArgs) engine.Watcher {
+	if a.WaitFor == nil {
+		return nil
+	}
+	names := slices.Clone(a.Members)
+	for _, m := range a.AsBefore {
+		if m.Serves {
+			names = append(names, m.ID)
+		}
+	}
+	return WatchMembers(a.Reach, names...)
+}
+
 // awaitHealth says what the cluster lacks of that which the task waits for.
 func awaitHealth(a HealthArgs, r HealthResults) error {
 	if a.ClusterID != nil && r.ClusterID != memberlist.CanonicalID(*a.ClusterID) {

@@ -33,6 +33,7 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 			return cmp.Or(err, a.CheckAPI())
 		},
 		Observe:  connect.Observe(access.For, observeList[PromoteArgs]),
+		Watch:    func(a PromoteArgs) engine.Watcher { return WatchMembers(a.Reach, a.ID) },
 		Plan:     planPromote,
 		Precheck: access.PrecheckRoot[PromoteArgs],
 		Guard: func(_ string, a PromoteArgs, _ access.Listing, w *world.World) world.Verdict {

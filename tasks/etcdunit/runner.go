@@ -71,6 +71,7 @@ type Traits struct {
 	NeedsTransientUnits bool   // it is stopped and started through systemd-run
 	WhyNoProbe          string // why the start of a new member cannot be tried first; "" if it can
 	WhyNotAtBoot        string // what a boot also needs, beside Service; "" if nothing
+	SlowStart           string // sentences on a limit for the start that cannot be lifted, and how to raise it; "" if there is none
 	LogScript           string // a shell command that shows etcd's log; "" if the journal of Service has it
 
 	// For a rehearsal, in which a unit stands in for the supervisor.

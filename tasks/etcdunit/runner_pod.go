@@ -145,8 +145,10 @@ func (podRunner) traits() Traits {
 		Service: "kubelet.service", IsManaged: true, Missing: NoPod,
 		Kind: "a static pod", Manager: "kubeadm", HasHostNetwork: true, StagesEdits: true, IsSlowToRestart: true, NeedsTransientUnits: true,
 		WhyNoProbe: "the kubelet would start the pod again after a reboot in the middle of a probe",
-		LogScript:  "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log",
-		Files:      "the manifests", SandboxLacks: "no kubelet and no API servers",
+		SlowStart: "Otherwise kubelet restarts etcd, and the transfer begins again. " +
+			"To allow more time, first raise failureThreshold of the startupProbe in etcd's manifest on that host.",
+		LogScript: "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log",
+		Files:     "the manifests", SandboxLacks: "no kubelet and no API servers",
 		Unrehearsed: "It cannot show how kubelet stops and starts the pods, its probes, a missing image, or what API servers do meanwhile. " +
 			"The real run takes longer: each stop of etcd also stops that node's API server, and kubelet can stall a start.",
 		Usual: map[string]engine.Usual{"masked": {Seconds: 6}, "stopped": {Seconds: 6}, "started": {Seconds: 8, PerGiB: 1}, "restarted": {Seconds: 22, PerGiB: 1}},

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"sigs.k8s.io/yaml"
 
@@ -31,7 +32,8 @@ type Manifest struct {
 	// Probes are the URLs that kubelet asks, by their kind: liveness, readiness and startup.
 	Probes map[string]*url.URL
 
-	mounts []container.Mount
+	mounts     []container.Mount
+	startLimit time.Duration // after which kubelet restarts a container whose probes have never succeeded; zero for never
 }
 
 type podContainer struct {
@@ -51,6 +53,18 @@ type probe struct {
 		Host, Path, Scheme string
 		Port               any // a number, or the name of one
 	}
+	Exec, GRPC                                           any
+	InitialDelaySeconds, PeriodSeconds, FailureThreshold int
+}
+
+// limit returns for how long the probe may fail from the start on; zero if there is no probe that asks etcd.
+func (p probe) limit() time.Duration {
+	const usualPeriod, usualThreshold = 10, 3
+	if p.HTTPGet.Port == nil && p.Exec == nil && p.GRPC == nil {
+		return 0
+	}
+	seconds := p.InitialDelaySeconds + cmp.Or(p.PeriodSeconds, usualPeriod)*cmp.Or(p.FailureThreshold, usualThreshold)
+	return time.Duration(seconds) * time.Second
 }
 
 // Parse reads a manifest.
@@ -76,6 +90,7 @@ func Parse(text string) (m Manifest, err error) {
 	m = Manifest{
 		Pod: pod.Metadata.Namespace + "/" + pod.Metadata.Name, Image: c.Image, Argv: slices.Concat(c.Command, c.Args),
 		Env: map[string]string{}, Probes: map[string]*url.URL{},
+		startLimit: cmp.Or(c.StartupProbe.limit(), c.LivenessProbe.limit()),
 	}
 	var references []string
 	for _, v := range c.Env {

@@ -46,7 +46,7 @@ func (p Pod) State(ctx context.Context, r conn.Reader) (conn.Unit, error) {
 		ActiveState: "inactive", SubState: "dead", Result: "success",
 	}
 	if m, err := Parse(p.Text); err == nil {
-		u.ExecStart = [][]string{m.Argv}
+		u.ExecStart, u.TimeoutStart = [][]string{m.Argv}, m.startLimit
 	}
 	if p.masked {
 		u.DropInPaths = []string{p.MaskFile()}

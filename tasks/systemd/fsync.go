@@ -17,8 +17,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
-// The disk of a new member is measured just before its first start. Every playbook that gives a host a member gets
-// there, and by then the settings say where the WAL will be.
+// The first start of a member asks for a measurement of its disk, since every playbook that gives a host a member gets
+// there. The measurement only informs, so it waits for the end of the run, when the cluster is no longer at risk.
 
 // fsyncScript needs only coreutils, so that etcdplay need not be sent to the host.
 //
@@ -58,24 +58,18 @@ func (s unitState) findWALDir(c engine.Cluster) string {
 	return path.Join(c.DataDir, "member/wal")
 }
 
-// warnOfSlowDisk measures the file system of dir. Whatever it finds, the run continues: a slow member is better than
-// a missing one.
+// warnOfSlowDisk measures the file system of dir.
 func warnOfSlowDisk(ctx context.Context, h engine.Hands, dir string) {
-	if h.Warn == nil {
-		return
-	}
 	host := h.Host.Name()
 	times, err := measureFsync(ctx, h.Host, dir)
 	switch {
 	case errors.Is(err, errInSandbox), ctx.Err() != nil:
 	case err != nil:
-		h.Warn("The fsync time on "+host+" is not measured", "The cause: "+prose.OneLine(err.Error())+". The run continues without this check.")
+		h.Warn("The fsync time on "+host+" is not measured", "The cause: "+prose.OneLine(err.Error())+".")
 	case times.isSlow():
 		h.Warn("The disk of "+host+" is too slow for etcd", fmt.Sprintf("On the file system of %s, %s. etcd needs less than %s at the 99th percentile. "+
-			"This member may slow down writes, and cause leader elections. The run continues. "+
-			"Afterwards, give etcd a faster disk, or one that nothing else writes to.", dir, times.describe(), formatMillis(fsyncLimit)))
-	default:
-		h.Say("the disk is fast enough: %s", times.describe())
+			"This member may slow down writes, and cause leader elections. "+
+			"Give etcd a faster disk, or one that nothing else writes to.", dir, times.describe(), formatMillis(fsyncLimit)))
 	}
 }
 

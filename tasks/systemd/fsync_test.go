@@ -131,7 +131,13 @@ func TestOnlyFirstStartIsMeasured(t *testing.T) {
 			Warn:    func(summary, _ string) { got = strings.Contains(summary, "too slow") },
 		}
 		hands := engine.Hands{Look: look, Host: refusedStart{hostWithDD(t, "took 0.5")}}
+		postponed := func(context.Context) {}
+		hands.Afterwards = func(inform func(context.Context)) { postponed = inform }
 		_, err := applyUnit(t.Context(), hands, unitArgs{Unit: "etcd.service", State: "started"}, c.state)
+		if got {
+			t.Errorf("%s: the disk was measured while the cluster waited for the member", name)
+		}
+		postponed(t.Context())
 		if got != c.want || !errors.Is(err, conn.ErrUnsupported) {
 			t.Errorf("%s: got a warning: %t, and %v; want %t, and the start", name, got, err, c.want)
 		}

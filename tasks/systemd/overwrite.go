@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
 // When a member starts beside a quorum, the leader may replace its database by a snapshot. So its data is copied
@@ -212,6 +213,9 @@ func (r *overwriteRisk) keepCopy(ctx context.Context, h engine.Hands, a unitArgs
 		return r.existing, nil
 	}
 	h.Say("copying the data to %s", r.copy.path)
+	if h.Extend != nil {
+		h.Extend(progress.AtSlowRate(r.copy.size))
+	}
 	err := r.copy.write(ctx, h.Host) // before any stop, which would wake a frozen process
 	if errors.Is(err, errDataInUse) {
 		err = r.stopAndCopy(ctx, h, a)

@@ -105,6 +105,9 @@ func linesToQuote(entries []conn.JournalEntry) []string {
 	for _, e := range entries {
 		l := etcdlog.Parse(e)
 		text := l.Text()
+		if strings.HasPrefix(text, "Failed to detect schema version") && !l.NamesCause() {
+			continue // every member logs that until it has data
+		}
 		if len(text) > maxQuotedLine { // the cause is mostly at the end
 			text = strings.ToValidUTF8(text[:maxQuotedLine/2], "") + " … " + strings.ToValidUTF8(text[len(text)-maxQuotedLine/2:], "")
 		}

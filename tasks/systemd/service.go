@@ -30,7 +30,7 @@ func Service() *engine.Type {
 			"It also works if no member answers. With wait, it waits until a member that was started serves.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Timeout: time.Minute,
 		Usual:   engine.Usual{Seconds: 0.3},
-		Observe: observeService, Plan: planService,
+		Observe: observeService, Watch: watchService, Plan: planService,
 		Report: func(_ serviceArgs, r serviceResults) serviceResults { return r },
 	})
 }

@@ -43,6 +43,7 @@ func (r *serviceResults) awaitService(ctx context.Context, l engine.Look, data w
 		m := r.findMember(&c, host, data)
 		switch {
 		case r.Serves:
+			stateOf(u).awaitLimit(ctx, l, l.Cluster.Unit)
 			return true, nil
 		case m != nil && m.Refused:
 			r.Waits = m.Why

@@ -19,10 +19,10 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 	if err != nil {
 		return unitResults{}, err
 	}
-	if s.createsWAL(a) {
-		warnOfSlowDisk(ctx, h, s.findWALDir(h.Cluster))
+	if s.createsWAL(a) && h.Afterwards != nil {
+		h.Afterwards(func(ctx context.Context) { warnOfSlowDisk(ctx, h, s.findWALDir(h.Cluster)) })
 	}
-	now, err := changeUnit(ctx, h, a, s)
+	now, err := changeWithoutLimit(ctx, h, a, s)
 	if err != nil {
 		return unitResults{}, err
 	}
@@ -158,6 +158,7 @@ func verifyUnit(ctx context.Context, l engine.Look, a unitArgs, r unitResults) e
 			from = time.Time{}
 			return false, fmt.Errorf("%s is %s", a.Unit, s.describe())
 		case s.Notifies:
+			s.awaitLimit(ctx, l, a.Unit)
 			return true, nil
 		case s.Invocation != invocation || from.IsZero():
 			invocation, from = s.Invocation, time.Now()

@@ -3,7 +3,9 @@ package systemd
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -40,6 +42,10 @@ type unitState struct {
 	start    etcdunit.Start
 	mask     string // the file of this program's mask
 	onlyMask string // why a member must not be unmasked; see whyOnlyMask
+
+	limit      time.Duration // for a start; zero if there is none
+	isLifted   bool          // a drop-in of etcdplay has lifted that limit
+	isUnloaded bool          // systemd has not read its files, so the limit is not known
 }
 
 // phase is what a unit's states in systemd mean for a task.
@@ -119,6 +125,7 @@ func stateOf(u conn.Unit) unitState {
 		Active: u.ActiveState, Sub: u.SubState, Invocation: u.InvocationID, PID: u.MainPID, NeedReload: u.NeedDaemonReload, Held: u.Held,
 		Result: u.Result, Disabled: u.UnitFileState == "disabled",
 		Notifies: u.Type == "notify" || u.Type == "notify-reload",
+		limit:    u.TimeoutStart, isLifted: slices.Contains(u.DropInPaths, startLimitPath(u.Name)), isUnloaded: u.Type == "",
 	}
 }
 

@@ -26,14 +26,16 @@ func Unit() *engine.Type {
 			"After a restart, the process has to show the settings that the run wrote, the expected database, and the peer connections that it had before. " +
 			"The plan refuses the first start of a member that it adds or restores if that would fail: because of its settings, etcd version, certificates, or old data. " +
 			"It also refuses a new member whose database and WAL do not fit on its host, and warns if the space is tight. " +
-			"Before a member starts without data, the run measures the fsync time where its WAL will be, and warns if that is above etcd's limit. " +
+			"While a member receives or loads its data, the default timeout counts only the time without progress, and a drop-in under /run lifts TimeoutStartSec. " +
+			"If a member starts without data, the run ends by measuring the fsync time of its WAL directory, and warns if that is above etcd's limit. " +
 			"Under kubeadm, the unit etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until the API server is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit, Aside: []string{"data_copy"},
-		Observe: observeMember, Precheck: precheckMember, Guard: guardMember, Verify: verifyMember, Advance: advanceUnit,
+		Observe: observeMember, Watch: watchUnit, Precheck: precheckMember, Guard: guardMember, Verify: verifyMember, Advance: advanceUnit,
 		Plan: func(p engine.Planning, a unitArgs, s memberState) (engine.Planned, unitResults) {
 			planned, results := planUnit(p, a, s.unitState)
+			planSlowStart(p, a, s.unitState, &planned)
 			planned.Warnings = append(planned.Warnings, s.container.listWarnings(p.Host)...)
 			return planned, results
 		},

@@ -186,14 +186,14 @@ func (l *lab) addManagementLink(host int) {
 	l.lab(l.inHub("ip", "route", "add", address(host), "dev", "manage", "src", hubAddress)...)
 }
 
-// narrowLink lets a host receive 1 Mbit/s from the other hosts, until widen is called. SSH takes another way,
+// narrowLink lets a host receive at a rate such as "1mbit" from the other hosts, until widen is called. SSH takes another way,
 // since a full queue would drop its packets at random.
-func (l *lab) narrowLink(host int) (widen func()) {
+func (l *lab) narrowLink(host int, rate string) (widen func()) {
 	l.t.Helper()
 	needPrograms(l.t, "tc")
 	l.addManagementLink(host)
 	port := fmt.Sprintf("h%d", host)
-	l.lab(l.inHub("tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", "1mbit", "burst", "32k", "latency", "50ms")...)
+	l.lab(l.inHub("tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", rate, "burst", "32k", "latency", "50ms")...)
 	return func() { l.lab(l.inHub("tc", "qdisc", "del", "dev", port, "root")...) }
 }
 

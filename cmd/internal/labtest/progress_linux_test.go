@@ -106,7 +106,7 @@ func transferSnapshot(t *testing.T) {
 	l.shell(victim, "systemctl stop etcd-member")
 	l.putKeys(1, "/large/", 60, 1_000_000) // eight minutes on the narrow link
 	l.putKeys(1, "/small/", 50, 10)
-	widen := l.narrowLink(victim)
+	widen := l.narrowLink(victim, "1mbit")
 	l.shell(victim, "systemctl start --no-block etcd-member")
 	l.awaitGrowth(victim, "bytes of the snapshot", "cat /var/lib/etcd/member/snap/tmp* 2>/dev/null | wc -c", 200_000)
 	pid := l.readPID(victim)

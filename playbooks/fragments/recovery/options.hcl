@@ -60,7 +60,7 @@ variable "keep_revision" {
 
 variable "form_timeout" {
   default     = "5m"
-  description = "How long the restored members may take to find each other and become healthy."
+  description = "How long the restored members may take to find each other and become healthy. The default counts only the time without progress; a value that you set limits the total."
 }
 
 locals {

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/pace"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
 // This file judges what was measured in the window. judge_speed.go has the figures that count from a member's start.
@@ -217,7 +218,7 @@ func (m watched) scaleDelay(share float64) time.Duration {
 
 // isShortOfMemory reports whether etcd waits for memory, or reads the same pages again and again.
 func isShortOfMemory(a *facts.Activity) bool {
-	isThrashing := a.PerSecond(a.Memory.MajorFaults) >= MajorFaultLimit && a.Loaded < leastLoaded
+	isThrashing := a.PerSecond(a.Memory.MajorFaults) >= MajorFaultLimit && a.Loaded < progress.LeastLoaded
 	return isThrashing || a.Memory.Pressure >= MemoryPressureLimit
 }
 

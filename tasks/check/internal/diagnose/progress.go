@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
 // An etcd that runs and does not serve either makes progress, or waits for a resource, or shows neither. Only in the
@@ -15,29 +16,11 @@ import (
 
 // Progress is work after which a member will serve.
 type Progress struct {
-	Member    world.Member
-	Work      Work
-	Done      int64   // bytes or entries; 0 if that is not known
-	Left      int64   // the same
-	PerSecond float64 // by which Left shrinks; 0 if that is not known, and negative if it grows
+	Member world.Member
+	progress.Report
 }
 
-// Work is a kind of Progress.
-type Work int
-
 const (
-	ReceivesSnapshot Work = iota
-	Defragments
-	AppliesEntries
-	LoadsData
-)
-
-const (
-	// leastLoaded is how much the memory of an etcd grows in a window while it reads its data. One that waits grows less.
-	leastLoaded = 8 << 20
-	// leastBacklog is how many entries a member has to be behind. A busy member always lacks a few.
-	leastBacklog = 100
-
 	// hungFsync is the mean time from which on a disk keeps a member from serving: half the default election timeout.
 	hungFsync = 500 * time.Millisecond
 	// severeLoss is the share of repeated segments from which on a link does.
@@ -52,13 +35,13 @@ func (j *judge) findProgress(m world.Member) *Progress {
 	switch {
 	case a.Snapshot.Added > 0:
 		left := max(j.MemberFacts(j.Cluster.Leader).Size-a.Snapshot.Size, 0)
-		return &Progress{Member: m, Work: ReceivesSnapshot, Done: a.Snapshot.Size, Left: left, PerSecond: a.PerSecond(a.Snapshot.Added)}
+		return &Progress{m, progress.Report{Work: progress.ReceivesSnapshot, Done: a.Snapshot.Size, Left: left, PerSecond: a.PerSecond(a.Snapshot.Added)}}
 	case !a.IsKnown() && j.isSentSnapshot(m):
-		return &Progress{Member: m, Work: ReceivesSnapshot}
+		return &Progress{m, progress.Report{Work: progress.ReceivesSnapshot}}
 	case a.Defrag.Added > 0:
-		return &Progress{Member: m, Work: Defragments, Done: a.Defrag.Size}
-	case a.Loaded >= leastLoaded && isBeforeFirstService(h):
-		return &Progress{Member: m, Work: LoadsData, Done: a.Memory.Resident}
+		return &Progress{m, progress.Report{Work: progress.Defragments, Done: a.Defrag.Size}}
+	case a.Loaded >= progress.LeastLoaded && isBeforeFirstService(h):
+		return &Progress{m, progress.Report{Work: progress.LoadsData, Done: a.Memory.Resident}}
 	}
 	return j.findAppliedEntries(m)
 }
@@ -78,11 +61,11 @@ func (j *judge) findAppliedEntries(m world.Member) *Progress {
 	own, leader := j.Pace.Members[m.ID], j.Pace.Members[j.Cluster.Leader]
 	before := int64(max(own.First.Committed, leader.First.Committed)) - int64(own.First.Applied)
 	after := int64(max(own.Last.Committed, leader.Last.Committed)) - int64(own.Last.Applied)
-	if own.Last.Applied <= own.First.Applied || before < leastBacklog {
+	if own.Last.Applied <= own.First.Applied || before < progress.LeastBacklog {
 		return nil
 	}
 	applied := int64(own.Last.Applied - own.First.Applied)
-	return &Progress{Member: m, Work: AppliesEntries, Done: applied, Left: max(after, 0), PerSecond: own.PerSecond(before - after)}
+	return &Progress{m, progress.Report{Work: progress.AppliesEntries, Done: applied, Left: max(after, 0), PerSecond: own.PerSecond(before - after)}}
 }
 
 // listProgress returns that of the members that do not serve.

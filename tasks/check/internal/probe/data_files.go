@@ -5,45 +5,37 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
-// dataFilesScript prints the sizes of the temporary files that the etcd with the process ID $1 has open beside its
-// database $2, and the other processes that hold a lock on the database. An inode in /proc/locks may be that of a file
-// on another device, so the holder has to have the database open.
-const dataFilesScript = `db=$SANDBOX_ROOT$2
-ls -ln "/proc/$1/fd/" | sed -n 's,.* \([0-9][0-9]*\) -> .*/member/snap/\([^/]*tmp[^/]*\)$,\1 \2,p' | while read -r fd name; do
-	echo "file $(stat -Lc %s "/proc/$1/fd/$fd") $name"
-done
+// holdersScript prints the processes other than $1 that hold a lock on the database $2. An inode in /proc/locks may be
+// that of a file on another device, so the holder has to have the database open.
+const holdersScript = `db=$SANDBOX_ROOT$2
 for holder in $(awk -v inode=":$(stat -Lc %i "$db")$" '$2 == "FLOCK" && $6 ~ inode { print $5 }' /proc/locks); do
 	[ "$holder" != "$1" ] || continue
 	for fd in "/proc/$holder/fd/"*; do
-		[ "$fd" -ef "$db" ] && echo "holder $holder $(cat "/proc/$holder/comm")" && break
+		[ "$fd" -ef "$db" ] && echo "$holder $(cat "/proc/$holder/comm")" && break
 	done
 done`
 
 // DataFiles is what happens in the directory of a database at one moment.
 type DataFiles struct {
-	temporary map[string]int64 // sizes by name
-	holder    facts.Program
+	work   proc.Work
+	holder facts.Program
 }
 
 // ReadDataFiles is apart from TakeSample, since it may hang with the disk.
-func (h Host) ReadDataFiles(ctx context.Context, pid int) DataFiles {
-	return parseDataFiles(h.query(ctx, dataFilesScript, strconv.Itoa(pid), path.Join(h.DataDir, "member/snap/db")))
-}
-
-func parseDataFiles(lines []string) DataFiles {
-	files := DataFiles{temporary: map[string]int64{}}
-	for _, line := range lines {
-		w := words(strings.SplitN(line, " ", 3))
-		if w.text(0) == "file" {
-			files.temporary[w.text(2)] = w.number(1)
-		} else {
-			files.holder = facts.Program{PID: int(w.number(1)), Name: w.text(2)}
-		}
+func (h Host) ReadDataFiles(ctx context.Context, pid int) (files DataFiles) {
+	var reading sync.WaitGroup
+	reading.Go(func() { files.work, _ = proc.ReadWork(ctx, h.Reader, pid) }) // without an answer, no file grows
+	for _, line := range h.query(ctx, holdersScript, strconv.Itoa(pid), path.Join(h.DataDir, "member/snap/db")) {
+		w := words(strings.SplitN(line, " ", 2))
+		files.holder = facts.Program{PID: int(w.number(0)), Name: w.text(1)}
 	}
+	reading.Wait()
 	return files
 }
 
@@ -52,12 +44,7 @@ func NoteDataFiles(a *facts.Activity, first, last DataFiles) {
 	if first.holder == last.holder {
 		a.LockedBy = last.holder
 	}
-	for name, size := range last.temporary {
-		growth := facts.Growth{Size: size, Added: size - first.temporary[name]}
-		if strings.HasPrefix(name, "db.tmp") {
-			a.Defrag = growth
-		} else {
-			a.Snapshot = growth
-		}
-	}
+	before, after := first.work, last.work
+	a.Snapshot = facts.Growth{Size: after.Snapshot.Size, Added: after.Snapshot.AddedSince(before.Snapshot)}
+	a.Defrag = facts.Growth{Size: after.Defrag.Size, Added: after.Defrag.AddedSince(before.Defrag)}
 }

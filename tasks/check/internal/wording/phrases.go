@@ -2,11 +2,11 @@ package wording
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
 // names lists members, or hosts of members.
@@ -72,5 +72,5 @@ func ago(d time.Duration) string {
 
 // shortDuration writes a duration as in an inventory: 26h, not 26h0m0s.
 func shortDuration(d time.Duration) string {
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+	return progress.FormatDuration(d)
 }

@@ -4,46 +4,17 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 )
 
 // describeProgress returns a sentence for each member that gets ahead.
 func (w Writer) describeProgress(all []diagnose.Progress) string {
 	return strings.Join(lists.Map(all, func(p diagnose.Progress) string {
-		return w.LabelOf(p.Member) + " " + describeWork(p) + describeTimeLeft(p) + "."
+		return w.LabelOf(p.Member) + " " + p.Describe() + "."
 	}), " ")
-}
-
-func describeWork(p diagnose.Progress) string {
-	switch p.Work {
-	case diagnose.ReceivesSnapshot:
-		if p.Done == 0 {
-			return "is receiving a snapshot from the leader"
-		}
-		total := when(p.Left > 0, " of "+size.Format(p.Done+p.Left))
-		return fmt.Sprintf("is receiving a snapshot from the leader: %s%s, at %s", size.Format(p.Done), total, bytesPerSecond(p.PerSecond))
-	case diagnose.Defragments:
-		return fmt.Sprintf("is defragmenting its database, and has written %s", size.Format(p.Done))
-	case diagnose.LoadsData:
-		return fmt.Sprintf("is loading its data, and has %s in memory", size.Format(p.Done))
-	case diagnose.AppliesEntries:
-		return fmt.Sprintf("is catching up: it has just applied %d entries, and %d are left", p.Done, p.Left) +
-			when(p.PerSecond <= 0 && p.Left > 0, ", but new entries come faster")
-	}
-	panic(fmt.Sprint("no wording for work ", p.Work))
-}
-
-func describeTimeLeft(p diagnose.Progress) string {
-	if p.PerSecond <= 0 || p.Left == 0 {
-		return ""
-	}
-	left := time.Duration(float64(p.Left)/p.PerSecond+1) * time.Second
-	return ", which will take about " + shortDuration(left) + " more"
 }
 
 const afterStall = " A restart does not help. The member continues by itself afterwards."
