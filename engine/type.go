@@ -270,7 +270,7 @@ type Look struct {
 	// where it adds a warning to the plan and must not be called by several goroutines at once.
 	Warn func(summary, detail string)
 	// Extend leaves the task at least d for work that grows with the database, and whose progress cannot be seen. It
-	// does not extend a timeout that an operator or a site has set. It is nil outside a run.
+	// does not extend a timeout that an operator or a site has set. It may be nil outside a run.
 	Extend func(d time.Duration)
 	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
 	// begun its own change, that is the last one. It is nil outside a run.

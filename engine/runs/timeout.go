@@ -29,8 +29,7 @@ func (x *taskRun) withTimeout(ctx context.Context) (cty.Value, error) {
 	if ds.HasErrors() {
 		return cty.NilVal, ds
 	}
-	now := time.Now()
-	x.clock = &taskClock{limit: limit, begun: now, end: now.Add(limit)}
+	x.clock = &taskClock{Clock: evaluate.StartClock(limit)}
 	tctx, stop := x.startClock(ctx)
 	v, err := x.runByRole(tctx)
 	hasTimedOut := errors.Is(tctx.Err(), context.DeadlineExceeded)
@@ -50,7 +49,7 @@ func (x *taskRun) startClock(ctx context.Context) (_ context.Context, stop func(
 	if x.t.Timeout == nil && x.t.Type.Role != engine.Plain {
 		return context.WithCancel(ctx)
 	}
-	ctx, cancel := x.clock.bind(ctx)
+	ctx, cancel := x.clock.Bind(ctx)
 	watch := x.t.Type.NewWatcher(x.plain)
 	if watch == nil {
 		return ctx, cancel
@@ -88,7 +87,7 @@ func (x *taskRun) followProgress(ctx context.Context, watch engine.Watcher) {
 // extend is engine.Look.Extend. The whole timeout is left for what follows that work.
 func (x *taskRun) extend(d time.Duration) {
 	if x.clock != nil && x.mayTakeLonger() {
-		x.clock.restartAfter(d)
+		x.clock.RestartAfter(d)
 	}
 }
 
@@ -108,8 +107,8 @@ func (x *taskRun) say(message string) {
 
 // explainTimeout adds to the error of a task what its Watcher has seen last.
 func (x *taskRun) explainTimeout(err error) error {
-	limit, seen := x.clock.limit.Round(time.Millisecond), x.clock.lastSeen()
-	total := limit + (x.clock.deadline().Sub(x.clock.begun) - limit).Round(time.Second)
+	limit, seen := x.clock.Limit.Round(time.Millisecond), x.clock.lastSeen()
+	total := x.clock.Total()
 	if seen.Text == "" {
 		return fmt.Errorf("timed out after %s: %w", total, err)
 	}
@@ -123,13 +122,11 @@ func (x *taskRun) explainTimeout(err error) error {
 	return fmt.Errorf("%s In the end, %w", strings.TrimSpace(text), err)
 }
 
-// taskClock is the time that a task has left.
+// taskClock is the time that a task has left, with what its Watcher has seen last.
 type taskClock struct {
-	limit time.Duration
-	begun time.Time
+	*evaluate.Clock
 
 	mu   sync.Mutex
-	end  time.Time
 	seen engine.Headway
 }
 
@@ -143,47 +140,4 @@ func (c *taskClock) lastSeen() engine.Headway {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.seen
-}
-
-func (c *taskClock) restartAfter(d time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if end := time.Now().Add(d + c.limit); end.After(c.end) {
-		c.end = end
-	}
-}
-
-func (c *taskClock) deadline() time.Time {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.end
-}
-
-// bind returns a context that ends with the clock.
-func (c *taskClock) bind(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
-	limited, stop := engine.WithPatience(ctx, c.limit, func() time.Duration {
-		for ctx.Err() == nil && time.Now().Before(c.deadline()) {
-			engine.Sleep(ctx, time.Until(c.deadline()))
-		}
-		return 0
-	})
-	return clockContext{limited, c}, func() {
-		stop()
-		cancel()
-	}
-}
-
-// clockContext has a deadline that may move, for the steps that take a share of the time that is left.
-type clockContext struct {
-	context.Context
-	clock *taskClock
-}
-
-func (c clockContext) Deadline() (time.Time, bool) {
-	own := c.clock.deadline()
-	if ofCall, ok := c.Context.Deadline(); ok && ofCall.Before(own) {
-		return ofCall, true
-	}
-	return own, true
 }

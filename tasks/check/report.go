@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
 // Report is the state of a cluster.
@@ -30,6 +31,20 @@ type Report struct {
 func (r Report) HasUnfinishedTrial() bool {
 	isUnfinished := func(h HostFacts) bool { return h.all != nil && h.all.Trial.Outcome == datatrial.Unfinished }
 	return r.maySalvage || slices.ContainsFunc(r.Hosts, isUnfinished)
+}
+
+// TrialTime returns an Options.TrialTime in which a slow disk reads, copies and opens the largest database that was seen.
+func (r Report) TrialTime() time.Duration {
+	var bytes int64
+	for _, m := range r.Cluster.Members {
+		bytes = max(bytes, m.Size)
+	}
+	for _, h := range r.Hosts {
+		if h.all != nil && h.all.Data != nil {
+			bytes = max(bytes, h.all.Data.Size)
+		}
+	}
+	return 10*time.Minute + progress.AtSlowRate(3*bytes)
 }
 
 // Finding is one thing that an operator should know, with one cause. Members that have

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,11 +33,29 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 			return err
 		}
 		h, err := acc.CompareHashes(ctx, staying)
-		if err != nil {
-			return nil // the proof at the end of a playbook compares again
+		if errors.Is(err, context.Canceled) {
+			return err
+		}
+		if why := whyNotCompared(h, err, staying); why != "" && l.Warn != nil {
+			l.Warn("The data of the members is not compared", fmt.Sprintf(
+				"The cause: %s. The new member copies the leader's data, which is not known to equal that of the others. To compare it first, run %s.",
+				why, advice.Inline("check", "--hash")))
 		}
 		return judgeSource(h, staying).Err()
 	})
+}
+
+// whyNotCompared says why a comparison that has ended with err is incomplete; "" if it is complete.
+func whyNotCompared(h *access.Hashes, err error, c world.Cluster) string {
+	switch {
+	case err != nil:
+		return err.Error()
+	case len(h.Missing) > 0:
+		return h.Describe(c)
+	case !h.IsComparable():
+		return "the history was compacted during each attempt"
+	}
+	return ""
 }
 
 // judgeSource is Q21 by the hashes of the voters in c: the leader has the data that most of them have.

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -180,6 +181,7 @@ func applyDefragment(ctx context.Context, h engine.Hands, acc *access.Cluster, a
 	if err := h.GuardAgain(ctx); err != nil {
 		return DefragmentResults{}, engine.Definite(err)
 	}
+	progress.Allow(h.Look, 2*m.InUse) // it is read and written
 	watch := watchWrites(ctx, acc, otherVoters(c, id))
 	begun := time.Now()
 	if err := sendDefragment(ctx, acc, endpoint, *m); err != nil {

@@ -118,7 +118,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	token, loggedIn := access.KeptToken(l).Read()
 	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
 	if compare || corrupt {
-		all.Go(func() { e.Data = compareData(ctx, a, e.Cluster) })
+		all.Go(func() { e.Data = compareDataInTime(ctx, a, e.Cluster) })
 	} else {
 		all.Go(func() { e.Data = compareLittleData(ctx, a, e.Cluster) })
 	}
@@ -247,6 +247,18 @@ func compareData(ctx context.Context, a *access.Cluster, c world.Cluster) *Compa
 		found.Denied = err.Error()
 	}
 	return found
+}
+
+// compareDataInTime is compareData within half of the time that ctx has left. A check needs the rest to examine the
+// hosts whose members are down.
+func compareDataInTime(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return compareData(ctx, a, c)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
+	defer cancel()
+	return compareData(ctx, a, c)
 }
 
 // A database of littleData bytes is hashed in some hundredths of a second.

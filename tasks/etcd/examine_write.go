@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -55,6 +56,9 @@ func FindWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (la
 	return lacks, isBehind
 }
 
+// sumPageTimeout limits each request of SumKeys, whose number grows with the database.
+const sumPageTimeout = time.Minute
+
 // SumKeys reads all keys that the member at the endpoint had at a revision. It returns the sum of their CRC-32, each
 // encoded as in a database, with its value and revisions.
 func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64) (sum uint32, err error) {
@@ -62,13 +66,13 @@ func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64
 	if err != nil {
 		return 0, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, access.HashTimeout)
-	defer cancel()
 	for from, page := "\x00", (&clientv3.GetResponse{More: true}); page.More; {
-		err := a.ReadFrom(ctx, endpoint, func(c *access.Client) (err error) {
+		limited, cancel := context.WithTimeout(ctx, sumPageTimeout)
+		err := a.ReadFrom(limited, endpoint, func(c *access.Client) (err error) {
 			page, err = c.Get(c.RequestCtx, from, clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithLimit(1000))
 			return err
 		})
+		cancel()
 		if err != nil {
 			return 0, err
 		}

@@ -155,7 +155,7 @@ func observeHealth(ctx context.Context, acc *access.Cluster, a HealthArgs) (_ he
 		return healthState{}, access.UnheardError(s.Cluster)
 	}
 	s.Cluster.Version = acc.ReadClusterVersion(ctx, s.Cluster)
-	if a.hash() {
+	if a.hash() && !a.postponesHash(acc.Look, s) {
 		if s.Hashes, err = acc.CompareHashes(ctx, s.Cluster); err != nil {
 			return healthState{}, err
 		}

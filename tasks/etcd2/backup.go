@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
@@ -174,6 +175,7 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 	if s.WithV3 {
 		argv = append(argv, "--with-v3")
 	}
+	progress.Allow(h.Look, 2*s.Source) // it is read and written
 	h.Say("copying the data")
 	r, err := h.Host.Run(ctx, conn.Command{Argv: argv, Env: map[string]string{"ETCDCTL_API": "2"}})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
@@ -209,6 +211,9 @@ func applyForce(ctx context.Context, h engine.Hands, a forceArgs, s forceState) 
 	r := forceResults{MemberID: s.Data.MemberID, ClusterID: s.Data.ClusterID, Index: s.Data.Index, InvocationID: s.Invocation}
 	if s.Alone {
 		return r, nil
+	}
+	if db, err := h.Host.Stat(ctx, path.Join(a.DataDir, "member/snap/db")); err == nil { // etcd 2 has none
+		progress.Allow(h.Look, db.Size)
 	}
 	h.Say("waiting until %s has formed the new cluster", a.Unit)
 	begun := time.Now()

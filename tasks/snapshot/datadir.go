@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
@@ -114,6 +115,10 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 		}
 	}
 	l.Say("reading %s", dir)
+	if !a.SkipPages {
+		db, _ := l.Host.Stat(ctx, path.Join(dir, "member/snap/db")) // the reading reports what is wrong with it
+		progress.Allow(l, 2*db.Size)                                // its pages are checked, and its keys are hashed
+	}
 	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
 	}

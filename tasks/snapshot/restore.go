@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -299,6 +300,7 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		if s.Staging.Exists && !s.Staging.Mode.IsDir() {
 			return r, engine.Definite(fmt.Errorf("cannot create the data directory: %s %s", staging, s.Staging.Describe()))
 		}
+		progress.Allow(h.Look, 3*s.Snapshot.Size) // it is checked, read and written
 		made, err := makeDataDir(ctx, h, a, s)
 		if err != nil {
 			return r, err

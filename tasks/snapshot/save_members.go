@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
@@ -22,6 +23,8 @@ type memberToSave struct {
 	Name     string `json:"name"` // "" if only the endpoint is known
 	Endpoint string `json:"endpoint"`
 	Kind     string `json:"kind"` // "follower", "leader" or "learner"
+
+	size int64 // of its database, in bytes; zero if it is not known
 }
 
 func (m memberToSave) String() string {
@@ -43,8 +46,13 @@ func (a saveArgs) chooseWay(l engine.Look) engine.Look {
 // findMembers sets the member that the task names, or all that have complete data, and counts their v2 keys.
 func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) error {
 	if a.Endpoint != nil {
-		s.Members = []memberToSave{{Endpoint: *a.Endpoint}}
-		s.V2Keys = v2data.CountLive(ctx, l, etcd.Survey(ctx, l, []string{*a.Endpoint}))
+		c := etcd.Survey(ctx, l, []string{*a.Endpoint})
+		named := memberToSave{Endpoint: *a.Endpoint}
+		for _, m := range c.Members { // the endpoint may lead to any of them
+			named.size = max(named.size, m.Size)
+		}
+		s.Members = []memberToSave{named}
+		s.V2Keys = v2data.CountLive(ctx, l, c)
 		return nil
 	}
 	c := etcd.Survey(ctx, l, l.Cluster.Endpoints)
@@ -72,7 +80,7 @@ func healthyMembers(c world.Cluster, prefer string) []memberToSave {
 		if !hasAllData(m, c) || m.Endpoint == "" {
 			continue
 		}
-		s, rank := memberToSave{Name: m.Label(), Endpoint: m.Endpoint, Kind: "follower"}, 1
+		s, rank := memberToSave{Name: m.Label(), Endpoint: m.Endpoint, Kind: "follower", size: m.Size}, 1
 		switch {
 		case m.Learner:
 			s.Kind, rank = "learner", 3
@@ -120,6 +128,7 @@ func saveFirst(ctx context.Context, l engine.Look, a saveArgs, s saveState, save
 			return r, engine.Definite(serr)
 		}
 		l.Say("saving a snapshot of %s", m)
+		progress.Allow(l, 3*m.size) // it is received, and then walked twice
 		q := saveRequest{Source: from, Path: a.Path, Run: l.RunID, V2Keys: s.V2Keys}
 		last := i == len(members)-1
 		if !last {

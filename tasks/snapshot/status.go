@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -125,6 +126,7 @@ func readStatus(ctx context.Context, l engine.Look, q statusRequest) (read statu
 	if err != nil {
 		return read, err
 	}
+	progress.Allow(l, 3*file.Size) // one checksum, and two walks of the database
 	defer repeatStatus(ctx, l, "checking %s, %d bytes", q.Path, file.Size)()
 	asked := q
 	if stamp != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -171,6 +172,7 @@ func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) 
 	if s.Snapshot.Size >= memo.Large {
 		q.Checked = findChecked(ctx, h.Look, a.Path, a.SkipHashCheck)
 	}
+	progress.Allow(h.Look, 4*s.Snapshot.Size) // it is checked, copied, loaded by etcd, and hashed
 	defer repeatStatus(ctx, h.Look, "testing %s", a.Path)()
 	defer watchGrowth(ctx, h.Look, path.Join(q.Scratch, trialData, databaseIn), s.Snapshot.Size)()
 	var r TrialRecord

@@ -30,6 +30,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
@@ -335,9 +336,9 @@ func (s *trial) startEmbedded() (stop func() error, ended <-chan struct{}, err e
 }
 
 // startTimeout is how long etcd may take to serve a restored database of size bytes: it
-// first reads the whole database, at 10 MB/s or faster.
+// first reads the whole database.
 func startTimeout(size int64) time.Duration {
-	return 10*time.Minute + time.Duration(size/10_000_000)*time.Second
+	return 10*time.Minute + progress.AtSlowRate(size)
 }
 
 // askEtcd waits until etcd serves, for at most patience, and reads its state.

@@ -45,7 +45,8 @@ func (w *planWalk) prepareObservation(t *engine.Task, e *Entry, s *engine.Scope)
 		ds = append(ds, more...)
 	}
 	return func(ctx context.Context) (engine.State, error) {
-		ctx, cancel := context.WithTimeout(ctx, limit)
+		clock := evaluate.StartClock(limit)
+		ctx, cancel := clock.Bind(ctx)
 		defer cancel()
 		var reader conn.Reader
 		var err error
@@ -72,7 +73,7 @@ func (w *planWalk) prepareObservation(t *engine.Task, e *Entry, s *engine.Scope)
 			}
 			return w.host(ctx, spec)
 		}
-		state, err := w.observeWithin(ctx, t, e, limit, l)
+		state, err := w.observeWithin(ctx, t, e, clock, l)
 		if e.Host == "" && errors.Is(err, conn.ErrUnreachable) {
 			w.rememberUnreachable("", err)
 		}
@@ -82,14 +83,29 @@ func (w *planWalk) prepareObservation(t *engine.Task, e *Entry, s *engine.Scope)
 
 // observeWithin calls the type's Observe within the time of the task, and reports its
 // progress.
-func (w *planWalk) observeWithin(ctx context.Context, t *engine.Task, e *Entry, limit time.Duration, l engine.Look) (engine.State, error) {
+func (w *planWalk) observeWithin(ctx context.Context, t *engine.Task, e *Entry, clock *evaluate.Clock, l engine.Look) (engine.State, error) {
+	if evaluate.HasDefaultTimeout(t) {
+		l.Extend = clock.RestartAfter
+	}
 	defer w.env.Report(*e, &l)()
 	args, _ := e.Args.UnmarkDeep()
 	state, err := t.Type.Observe(ctx, l, args)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("timed out after %s: %w", limit, err)
+		err = fmt.Errorf("timed out after %s: %w", clock.Total(), err)
 	}
 	return state, err
+}
+
+// reportIfSlow shows what a Precheck says. Most say nothing, and then no read is reported.
+func (w *planWalk) reportIfSlow(e *Entry, l *engine.Look) (end func()) {
+	var reported engine.Look
+	var begin sync.Once
+	endReport := func() {}
+	l.Say = func(format string, args ...any) {
+		begin.Do(func() { endReport = w.env.Report(*e, &reported) })
+		reported.Say(format, args...)
+	}
+	return func() { endReport() }
 }
 
 // observeTogether reads the states for the rounds of a loop over hosts, as many at once as the run

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -135,7 +136,7 @@ func (m member) mayDropDeletions() bool {
 
 // readHash has the member read all its keys.
 func (m member) readHash(ctx context.Context, revision int64) (h segment.Hash, err error) {
-	err = m.send(ctx, hashTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+	err = m.send(ctx, hashTimeout+progress.AtSlowRate(m.InUse), func(ctx context.Context, cc *grpc.ClientConn) error {
 		answer, err := pb.NewMaintenanceClient(cc).HashKV(ctx, &pb.HashKVRequest{Revision: revision})
 		if err != nil {
 			return err

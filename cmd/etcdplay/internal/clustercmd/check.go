@@ -25,8 +25,9 @@ import (
 // checkTimeout limits one check. A cluster whose members do not answer takes some seconds.
 const checkTimeout = 40 * time.Second
 
-// hashTime is added for --hash. A third of it is enough to receive a snapshot of 8 GiB.
-const hashTime = 40 * time.Minute
+// hashTime is added for --hash. A third of it is enough to receive a snapshot of 8 GiB, and half of it to hash
+// that much on a slow disk.
+const hashTime = time.Hour
 
 // checkFlags are those of etcdplay check.
 type checkFlags struct {

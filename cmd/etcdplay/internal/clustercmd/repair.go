@@ -92,9 +92,6 @@ func (r *repairCommand) run() (err error) {
 	return nil
 }
 
-// longTrialTime is enough to copy and open a database of 8 GiB on a slow disk.
-const longTrialTime = 10 * time.Minute
-
 // Check reads the inventory again, which the last step may have changed.
 func (r *repairCommand) Check() (check.Report, error) {
 	in := r.ui.CatchSignals()
@@ -115,7 +112,7 @@ func (r *repairCommand) Check() (check.Report, error) {
 		return report, err
 	}
 	r.ui.Screen.Show("  testing what a copy of the data is still good for")
-	t.trialTime = longTrialTime
+	t.trialTime = report.TrialTime()
 	return checkOnce(in.Ctx, r.ui, f, t)
 }
 

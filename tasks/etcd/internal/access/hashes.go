@@ -102,9 +102,6 @@ func MemberLabels(c world.Cluster, ids []string) []string {
 	return names
 }
 
-// HashTimeout bounds one HashKV, which reads the whole key space of a member.
-const HashTimeout = time.Minute
-
 // CompareHashes reads HashKV of every voter at the highest revision of the survey. It
 // tries again while a compaction is under way, up to three times. At the revision of the last
 // compaction, members give the hash that they computed then, if they ran then; the others, such
@@ -117,8 +114,6 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 			h.Revision = max(h.Revision, m.Revision)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, HashTimeout)
-	defer cancel()
 	for try := 1; ; try++ {
 		h.By, h.Missing = map[string]memberHash{}, nil
 		type answer struct {
@@ -128,10 +123,14 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 			err    error
 		}
 		voters := lists.Filter(c.Members, func(m world.Member) bool { return !m.Learner })
+		begun := time.Now()
+		limited, cancel := a.limitHash(ctx, c)
 		answers := lists.MapParallel(voters, func(m world.Member) answer {
-			got, latest, err := a.hashMember(ctx, m, h.Revision, try > 1)
+			got, latest, err := a.hashMember(limited, m, h.Revision, try > 1)
 			return answer{m.ID, got, latest, err}
 		})
+		ended := limited.Err()
+		cancel()
 		compacted, latest := false, h.Revision
 		var denied error
 		for _, got := range answers {
@@ -147,8 +146,9 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 			h.By[got.id] = got.memberHash
 		}
 		slices.Sort(h.Missing)
-		if denied != nil || (h.IsComparable() && !compacted) || try == 3 {
-			return h, cmp.Or(denied, ctx.Err())
+		isSettled := h.IsComparable() && !compacted
+		if denied != nil || ended != nil || isSettled || try == 3 {
+			return h, cmp.Or(denied, h.explainEnd(ended, c, time.Since(begun)))
 		}
 		h.Revision = latest
 	}
