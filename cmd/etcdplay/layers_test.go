@@ -107,6 +107,7 @@ var layers = []layer{
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "engine/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal", "tasks/internal/quorum"}},
+	{path: "tasks/internal/capacity", ours: []string{"engine", "engine/conn", "engine/size", "engine/world", "tasks/internal"}},
 	{path: "tasks/internal/compaction", ours: []string{"engine", "tasks/etcdunit"}},
 	{path: "tasks/internal/compose", ours: []string{"engine", "engine/conn", "engine/world", "tasks/internal"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/internal/etcdlog", ours: []string{"engine/conn"}},
@@ -208,7 +209,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",
