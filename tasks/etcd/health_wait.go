@@ -27,14 +27,14 @@ func (m MemberHealth) isCalled(name string) bool {
 	return m.Host == name || m.ID == memberlist.CanonicalID(name)
 }
 
-// watchHealth follows the members that the task waits for. It leaves those alone that did not serve before.
+// watchHealth follows the members that the task names, or else all but those that did not serve before.
 func watchHealth(a HealthArgs) engine.Watcher {
 	if a.WaitFor == nil {
 		return nil
 	}
 	names := slices.Clone(a.Members)
 	for _, m := range a.AsBefore {
-		if m.Serves {
+		if m.Serves && a.Members == nil {
 			names = append(names, m.ID)
 		}
 	}

@@ -83,6 +83,19 @@ func TestHashTimeFollowsSize(t *testing.T) {
 	}
 }
 
+// TestLargeHashesTakeTurns has a first member that hangs. Its turn is a quarter of the time.
+func TestLargeHashesTakeTurns(t *testing.T) {
+	t.Parallel()
+	second := &hashingMember{hash: 1}
+	acc, c := serveHashes(t, &hashingMember{}, second)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+	defer cancel()
+	got, _ := acc.CompareHashes(ctx, c) // the first hash is missing
+	if left := time.Duration(second.granted.Load()); len(got.By) != 1 || left > 3100*time.Millisecond {
+		t.Errorf("got %+v, and the second member began with %s left; want its hash, after the turn of the first", got, left)
+	}
+}
+
 func TestHashTimeoutIsWarning(t *testing.T) {
 	t.Parallel()
 	for second, isRefused := range map[uint32]bool{1: false, 2: true} {

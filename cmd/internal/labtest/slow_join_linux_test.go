@@ -180,6 +180,9 @@ func TestLargeJoin(t *testing.T) {
 	}
 	l.expectPrinted(string(out), `task.start on demo-etcd-2 4m\d+s demo-etcd-2 `+transferLine)
 	l.expectStartLimit("1min 30s")
+	if strings.Contains(string(out), "it had no quorum") {
+		t.Error("the run has stalled most members at once")
+	}
 	missing := map[string]bool{}
 	for key := range acknowledged.Range {
 		missing[key.(string)] = true

@@ -108,6 +108,7 @@ func MemberLabels(c world.Cluster, ids []string) []string {
 // as a new member, give another one, and etcd 3.4 gives none. So further tries ask for the hash
 // of the present data.
 func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, error) {
+	const lastTry = 3
 	h := &Hashes{}
 	for _, m := range c.Members {
 		if !m.Learner && m.Health == world.Healthy {
@@ -125,7 +126,11 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 		voters := lists.Filter(c.Members, func(m world.Member) bool { return !m.Learner })
 		begun := time.Now()
 		limited, cancel := a.limitHash(ctx, c)
-		answers := lists.MapParallel(voters, func(m world.Member) answer {
+		turn := findTurn(limited, c)
+		if try == lastTry { // compactions come faster than the turns
+			turn = 0
+		}
+		answers := askInTurns(voters, turn, func(m world.Member) answer {
 			got, latest, err := a.hashMember(limited, m, h.Revision, try > 1)
 			return answer{m.ID, got, latest, err}
 		})
@@ -147,7 +152,7 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 		}
 		slices.Sort(h.Missing)
 		isSettled := h.IsComparable() && !compacted
-		if denied != nil || ended != nil || isSettled || try == 3 {
+		if denied != nil || ended != nil || isSettled || try == lastTry {
 			return h, cmp.Or(denied, h.explainEnd(ended, c, time.Since(begun)))
 		}
 		h.Revision = latest
