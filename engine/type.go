@@ -246,6 +246,9 @@ type Look struct {
 	// Quiet is since when the command has done nothing to the cluster or on a host. A survey that was
 	// begun since then, and has only just ended, need not be made again. Zero means that this is not known.
 	Quiet time.Time
+	// Silence says whether a survey waits again for an endpoint that is known to be silent. A task that needs proof
+	// that a member does not answer sets it to AwaitSilent.
+	Silence SilencePolicy
 	// Dial connects to an address of the cluster, if necessary through a host.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// DialFrom connects to an address as seen from a host of the inventory.

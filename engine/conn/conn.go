@@ -41,6 +41,10 @@ var (
 	// host can show which.
 	ErrOutcomeUnknown = errors.New("outcome is unknown")
 
+	// ErrNoForwarding says that the host's sshd prohibits forwarding a connection. It says nothing about
+	// the address that was dialled.
+	ErrNoForwarding = errors.New("the host's sshd refuses to forward connections, see its AllowTcpForwarding")
+
 	// ErrTooBig says that a file or an answer is larger than the limit of the call.
 	ErrTooBig = errors.New("larger than allowed")
 

@@ -276,7 +276,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	go func() { // beside the observation of the host: the guard has both
 		defer close(surveyed)
 		if x.t.Type.Surveyed {
-			x.surveySince(ctx, look.Quiet)
+			x.surveySince(ctx, look.Quiet, x.modelPolicy())
 		}
 	}()
 	state, err := x.observe(ctx, look)

@@ -17,6 +17,11 @@ import (
 // process may still make it. If the guard refuses while not every voter was seen healthy,
 // the cluster is surveyed again first.
 func (x *taskRun) checkGuard(ctx context.Context, state engine.State) (world.Verdict, world.Budget, error) {
+	first, _, _ := x.askGuard(state)
+	waitsLater := first.OK() && x.probesSpareFirst()
+	if x.lacksFullSurvey(first) && !waitsLater {
+		x.resurvey(ctx, engine.AwaitSilent)
+	}
 	for again := 0; ; again++ {
 		verdict, budget, passing := x.askGuard(state)
 		err := verdict.Err()
@@ -30,19 +35,24 @@ func (x *taskRun) checkGuard(ctx context.Context, state engine.State) (world.Ver
 		if x.waitUnlessStopped(ctx, observe.PauseAgain) != nil {
 			return verdict, budget, err
 		}
-		x.resurvey(ctx)
+		x.resurvey(ctx, engine.AwaitSilent)
 	}
 }
 
 // confirmGuard asks the guard again, on a new survey, if the one that gave the verdict has become old while
-// the host was read or the intent was written.
+// the host was read or the intent was written, or if it has not waited for a silent endpoint and has to.
 func (x *taskRun) confirmGuard(ctx context.Context, state engine.State, verdict world.Verdict) error {
-	if !x.t.Type.Surveyed || !verdict.CountsVoters() || x.sinceSurvey() < maxage.SurveyInRun {
+	isOld := x.t.Type.Surveyed && verdict.CountsVoters() && x.sinceSurvey() >= maxage.SurveyInRun
+	if !isOld && !x.lacksFullSurvey(verdict) {
 		return nil
 	}
 	x.unmarkMemberStopping(nil)
 	x.noteExposure() // the member still serves
-	x.resurvey(ctx)
+	silence := x.modelPolicy()
+	if x.needsFullSurvey(verdict) {
+		silence = engine.AwaitSilent
+	}
+	x.resurvey(ctx, silence)
 	verdict, _, err := x.checkGuard(ctx, state)
 	if err != nil || !verdict.Stops {
 		return err
@@ -65,7 +75,11 @@ func (x *taskRun) claimStop(state engine.State) (*world.Budget, error) {
 // judge returns the guard's verdict, without the members that other rounds are stopping. The caller holds mu.
 func (x *taskRun) judge(state engine.State) world.Verdict {
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(x.down)), func(host string) bool { return host == x.host })
-	return x.t.Type.Guard(x.host, x.plain, state, x.world.WithStopped(others))
+	v := x.t.Type.Guard(x.host, x.plain, state, x.world.WithStopped(others))
+	if v.Stops {
+		v.Checks = append(v.Checks, x.checkReturned()...)
+	}
+	return v
 }
 
 // askGuard returns the guard's verdict on the cluster as it was last surveyed. A refusal

@@ -174,7 +174,7 @@ func (r *runner) noteSkippedHooks(inv Invocation) error {
 // skipped. The run then ends again as it did before.
 func (r *runner) finishClosedRun(ctx context.Context) Outcome {
 	r.emit(Event{Kind: RunStart, Message: r.program.Name})
-	r.resurvey(ctx)
+	r.resurvey(ctx, engine.SkipSilentIfQuorum)
 	var err error
 	if r.skipsHooks {
 		for _, l := range r.past.Pairs.ListOpen() {

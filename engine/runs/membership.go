@@ -127,7 +127,7 @@ func (x *taskRun) membersAsLeft(ctx context.Context) error {
 
 func (r *runner) compareMembers(ctx context.Context) error {
 	if r.settling {
-		r.resurvey(ctx) // open tasks have been settled since the last survey
+		r.resurvey(ctx, engine.SkipSilentIfQuorum) // open tasks have been settled since the last survey
 	}
 	r.mu.Lock()
 	c, expected := r.world.Clone().Cluster, r.past.Members

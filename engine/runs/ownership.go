@@ -41,7 +41,7 @@ func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) err
 		return nil
 	}
 	if old {
-		x.resurvey(ctx)
+		x.resurvey(ctx, x.modelPolicy())
 	}
 	x.mu.Lock()
 	c := x.world.Clone().Cluster

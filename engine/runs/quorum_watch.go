@@ -133,7 +133,7 @@ func (r *runner) sinceSurvey() time.Duration {
 
 // surveyQuietly surveys the cluster beside the tasks.
 func (r *runner) surveyQuietly(ctx context.Context) world.Cluster {
-	return r.env.access().SurveyCluster(ctx, r.program, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), time.Time{})
+	return r.survey(ctx, time.Time{}, engine.SkipSilent)
 }
 
 // adoptSurvey measures the exposure by a quiet survey that was asked for at asked; a failure counts from

@@ -166,7 +166,7 @@ func TestWatchNamesLostMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.resurvey(t.Context())
+	r.resurvey(t.Context(), engine.AwaitSilent)
 	var got []string
 	r.env.Emit = func(e Event) { got = append(got, e.Message) }
 	step := func(c world.Cluster, want string) {
@@ -219,7 +219,7 @@ func TestExposureOfASecondFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.resurvey(t.Context())
+	r.resurvey(t.Context(), engine.AwaitSilent)
 	live, takes = village(2), 3*time.Second
 	r.watchOnce(t.Context())
 	r.advanceModel(func(*world.World) {})
@@ -231,7 +231,7 @@ func TestExposureOfASecondFailure(t *testing.T) {
 	}
 	lost := village(0)
 	live.Outage, takes = lost.Budget(), 4*time.Second
-	r.resurvey(t.Context())
+	r.resurvey(t.Context(), engine.AwaitSilent)
 	if got, outage := r.exposure.End(now), r.exposure.Outage.End(now); got != 13*time.Second || outage != 4*time.Second {
 		t.Errorf("a quorum that came back during a survey: got %s, %s without a quorum; want 13s and 4s", got, outage)
 	}

@@ -36,6 +36,7 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 	r.past.Head.ConfirmsLosses = true
 	if plan != nil {
 		r.past.Head.Losses = plan.Losses
+		r.plannedOn = plan.Cluster
 		r.planned = map[string]*Entry{}
 		for i := range plan.Entries {
 			r.planned[plan.Entries[i].Address] = &plan.Entries[i]
@@ -160,7 +161,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 func (r *runner) lockCluster(ctx context.Context, stateDir, operation string) (*lease.Lock, error) {
 	machine, _ := os.Hostname() // without it the other fields are enough
 	return lease.Take(ctx, r.env.Lease, lease.Request{
-		Program: r.program, Identity: r.env.Identity, StateDir: stateDir, Stop: r.stop,
+		Program: r.program, Identity: r.env.Identity, StateDir: stateDir, Stop: r.stop, Silent: r.listSilentHosts(),
 		Holder: Holder{RunID: r.env.Identity.ID, Operation: operation, User: r.by, PID: os.Getpid(), Machine: machine, Since: r.env.now()},
 		Say:    func(text string) { r.emit(Event{Kind: Finding, Message: text}) },
 	})

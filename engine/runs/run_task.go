@@ -377,6 +377,7 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 	}
 	l.Failed, l.Earlier = x.others, x.listEarlier
 	l.RollsBack, l.Extend = x.rollsBack(), x.extend
+	l.Silence = x.taskPolicy()
 	l.Warn = func(summary, detail string) {
 		x.warn(engine.Diagnostic{Severity: engine.Warning, Summary: summary, Detail: detail})
 	}

@@ -31,6 +31,7 @@ type runner struct {
 	env         Env
 	program     *engine.Program
 	planned     map[string]*Entry // the plan that was shown; nil if none was
+	plannedOn   world.Cluster     // as that plan has found it
 	dir         string            // of the run
 	acceptDrift bool
 	aborting    bool
@@ -131,7 +132,16 @@ func scrubDiagnostics(s *Scrubber, ds engine.Diagnostics) engine.Diagnostics {
 }
 
 // resurvey reads the cluster again and updates the model, on which guards decide.
-func (r *runner) resurvey(ctx context.Context) { r.surveySince(ctx, r.endQuiet()) }
+func (r *runner) resurvey(ctx context.Context, silence engine.SilencePolicy) {
+	r.surveySince(ctx, r.endQuiet(), silence)
+}
+
+// survey reads the cluster, with the endpoints that the run has added. It leaves the model as it is.
+func (r *runner) survey(ctx context.Context, quiet time.Time, silence engine.SilencePolicy) world.Cluster {
+	a := r.env.access()
+	a.Silence = silence
+	return a.SurveyCluster(ctx, r.program, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), quiet)
+}
 
 // endQuiet notes that no survey that was begun before now may be used again, and returns that time.
 func (r *runner) endQuiet() time.Time {
@@ -149,9 +159,9 @@ func (r *runner) quietSince() time.Time {
 }
 
 // surveySince is resurvey, but takes a survey that was begun after quiet and has only just ended.
-func (r *runner) surveySince(ctx context.Context, quiet time.Time) {
+func (r *runner) surveySince(ctx context.Context, quiet time.Time, silence engine.SilencePolicy) {
 	wakes, began := r.suspensions.countNow(), r.env.now()
-	c := r.env.access().SurveyCluster(ctx, r.program, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), quiet)
+	c := r.survey(ctx, quiet, silence)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.world.Cluster, r.seen, r.seenWake = c, time.Now(), wakes
@@ -180,7 +190,7 @@ func (r *runner) newEndpoints() []string {
 // those that the journal expects, unless an open task has to be settled first.
 func (r *runner) surveyAtStart(ctx context.Context) error {
 	r.exposure.Died = r.past.Died
-	r.resurvey(ctx)
+	r.resurvey(ctx, engine.SkipSilentIfQuorum)
 	if err := r.recordContacts(); err != nil {
 		return err
 	}
@@ -257,7 +267,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 		outs, err = w.evalOutputs(s)
 	}
 	if ctx.Err() == nil && err == nil {
-		r.surveySince(ctx, r.quietSince())
+		r.surveySince(ctx, r.quietSince(), engine.SkipSilent)
 	}
 	return r.finish(outs, err)
 }

@@ -102,10 +102,12 @@ func (c *Cluster) checkQuorum() Check {
 // time may only be slow or paused, and one that runs may get a leader, so recovery is
 // named only where too many are down.
 func (c *Cluster) quorumHelp(b Budget) string {
-	var silent, down []string
+	var silent, hidden, down []string
 	for _, m := range c.Members {
 		switch {
 		case m.Learner || m.Health == Healthy:
+		case m.Hidden:
+			hidden = append(hidden, m.Label())
 		case m.Silent:
 			silent = append(silent, m.Label())
 		case m.Standing != Leaderless && m.Version == "" && !m.Refused:
@@ -118,6 +120,8 @@ func (c *Cluster) quorumHelp(b Budget) string {
 	case b.Voters-len(down) < b.Quorum:
 		return "the quorum is lost: start etcd again on " + strings.Join(down, ", ") +
 			"; only if that is impossible, restore the cluster from a snapshot (disaster recovery)"
+	case len(hidden) > 0:
+		return "etcdplay cannot see " + prose.List(hidden) + ": allow forwarding in the sshd there, and try again"
 	case len(silent) > 0:
 		return strings.Join(silent, ", ") + " did not answer in time, which may be temporary: wait a moment and try again; " +
 			"if nothing changes, check whether the host is overloaded, paused or off, and start etcd there again"
@@ -290,6 +294,10 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 		v.Checks = append(v.Checks, checkHealthyRemoval(*m, left, serving, consent)...)
 		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
 	}
+	if m.Hidden {
+		v.Interrupts = m.Host
+		v.Checks = append(v.Checks, checkHiddenRemoval(*m, consent))
+	}
 	v.Checks = append(v.Checks, c.checkLeader(*m)...)
 	return v
 }
@@ -308,6 +316,18 @@ func checkHealthyRemoval(m Member, left, serving int, consent bool) []Check {
 		q10.Help = "add the replacement first: add it as a learner, promote it, then remove this member"
 	}
 	return []Check{q7, q10}
+}
+
+// checkHiddenRemoval is Q7 for a voter that cannot be seen, which does not prove that it has failed.
+func checkHiddenRemoval(m Member, consent bool) Check {
+	if consent {
+		return Check{ID: "Q7", Holds: true, Text: m.Label() + " may serve; its removal was confirmed"}
+	}
+	return Check{
+		ID:   "Q7",
+		Text: m.Label() + " may be healthy: etcdplay cannot see it, because the sshd on its host prohibits forwarding and no other route leads to it",
+		Help: "allow forwarding in that sshd (AllowTcpForwarding, DisableForwarding, PermitOpen), or set even_if_healthy to remove the member anyway",
+	}
 }
 
 // downtimeHelp is the remedy where a change would cost the quorum for a while.

@@ -68,6 +68,9 @@ type Cluster struct {
 	// only during the run. So the plan cannot say who leads, nor how large a database is.
 	Vague bool
 
+	// Abridged says that the survey has not waited for an endpoint that was known to be silent.
+	Abridged bool `json:"-"`
+
 	// Outage is the budget of an earlier try of the same survey, which found no quorum; else zero.
 	Outage Budget
 
@@ -102,6 +105,7 @@ type Member struct {
 	Health         Health
 	Standing       Standing      // what its own answers prove; a survey never says Down
 	Refused        bool          // it answered but refused the credentials, so it may well serve
+	Hidden         bool          `json:",omitempty"` // no route leads to it, because its host prohibits forwarding, so it may well serve
 	Silent         bool          // it gave no answer in time, not even a refusal, so it may only be slow or paused
 	Why            string        // when not Healthy: the reason, in one line
 	Foreign        string        // ID of another cluster, if it runs on data of that one; else ""

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // model is another member, whose files and settings a new one takes.
@@ -32,7 +33,7 @@ type model struct {
 // the error says why.
 func (a args) findModel(ctx context.Context, l engine.Look) (m model, err error) {
 	var reasons []error
-	for _, name := range a.Like {
+	for _, name := range silence.OrderHosts(l, a.Like) {
 		if name == l.Host.Name() || l.At == nil {
 			continue
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 func memberAddType(settle time.Duration) *engine.Type {
@@ -31,7 +32,12 @@ func memberAddType(settle time.Duration) *engine.Type {
 		Check:    checkAdd,
 		Observe:  connect.Observe(access.For, observeList[AddArgs]),
 		Plan:     planAdd,
-		Precheck: precheckAdd,
+		Precheck: func(ctx context.Context, l engine.Look, a AddArgs, w *world.World) error {
+			if err := route.CheckAddition(ctx, l, a.PeerURLs); err != nil {
+				return err
+			}
+			return precheckAdd(ctx, l, a, w)
+		},
 		Guard: func(_ string, a AddArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayAdd(a.addition())
 		},

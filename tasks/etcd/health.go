@@ -148,6 +148,9 @@ func predictedHealth(w *world.World) healthState {
 }
 
 func observeHealth(ctx context.Context, acc *access.Cluster, a HealthArgs) (_ healthState, err error) {
+	if a.Require != nil && *a.Require == "all" { // a silent member fails the task
+		acc.Look.Silence = engine.AwaitSilent
+	}
 	acc.RecallSurvey()
 	acc.ExpectVersion()
 	s := healthState{Cluster: acc.SurveyWithRetries(ctx, 2, access.MaxSurveys)}

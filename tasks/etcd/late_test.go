@@ -10,7 +10,10 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // TestLateAnswer: a member that is silent for a moment, as one is whose disk is
@@ -49,5 +52,32 @@ func TestLateAnswer(t *testing.T) {
 		if got := r.GetAttr("healthy").LengthInt(); got != tc.healthy {
 			t.Errorf("silent for %s: %d are healthy, want %d (%#v)", tc.silent, got, tc.healthy, r)
 		}
+	}
+}
+
+// TestHiddenMember refuses to remove a member whose host prohibits forwarding, also if the survey times out while
+// other routes are still being tried.
+func TestHiddenMember(t *testing.T) {
+	t.Parallel()
+	c := boot(t, 3)
+	hidden := strings.TrimPrefix(c.nodes[1].client, "http://")
+	l := c.look()
+	l.Kept = &engine.Kept{}
+	defer l.Kept.Close()
+	l.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr != hidden {
+			return dialTCP(ctx, addr)
+		}
+		route.Of(l).NoteProhibited(addr, &conn.NoRouteError{Host: "b", Address: addr})
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	seen := Survey(t.Context(), l, l.Cluster.Endpoints)
+	m := seen.Members[1]
+	if err := seen.MayRemove(m.ID, false).Err(); err == nil || !strings.Contains(err.Error(), "prohibits forwarding") {
+		t.Errorf("got %v, want a refusal that names the forwarding", err)
+	}
+	if err := seen.MayRemove(m.ID, true).Err(); err != nil {
+		t.Errorf("with consent: got %v, want no refusal", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 func memberAddType(settle time.Duration) *engine.Type {
@@ -33,6 +34,9 @@ func memberAddType(settle time.Duration) *engine.Type {
 			return addState{list, readForceSettings(ctx, acc.look, list, a.PeerURLs)}, nil
 		}),
 		Plan: planAdd,
+		Precheck: func(ctx context.Context, l engine.Look, a addArgs, _ *world.World) error {
+			return route.CheckAddition(ctx, l, a.PeerURLs)
+		},
 		Guard: func(_ string, a addArgs, s addState, w *world.World) world.Verdict {
 			v := w.Cluster.MayAdd(a.addition())
 			v.Checks = append(v.Checks, checkUnforced(s.Force, &w.Cluster, a.PeerURLs))

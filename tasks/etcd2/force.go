@@ -21,6 +21,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
@@ -147,6 +149,9 @@ func precheckForce(ctx context.Context, l engine.Look, a forceArgs, _ *world.Wor
 		return nil
 	}
 	host := l.Host.Name()
+	if err := route.CheckVisible(ctx, l, host, nil); err != nil {
+		return err
+	}
 	r, now, err := inspect.ReadStart(ctx, l, host)
 	if err != nil {
 		return err
@@ -215,6 +220,7 @@ func applyForce(ctx context.Context, h engine.Hands, a forceArgs, s forceState) 
 	if db, err := h.Host.Stat(ctx, path.Join(a.DataDir, "member/snap/db")); err == nil { // etcd 2 has none
 		progress.Allow(h.Look, db.Size)
 	}
+	defer silence.NoteStart(h.Look)
 	h.Say("waiting until %s has formed the new cluster", a.Unit)
 	begun := time.Now()
 	if err := h.Host.Units().Start(ctx, a.Unit, true); err != nil {

@@ -18,6 +18,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // Survey reads the state of a cluster over API 2: its members, and of each whether it
@@ -51,7 +53,10 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 	var outage world.Budget
 	for try := 1; ; try++ {
 		began := time.Now()
-		c, states := a.surveyOnce(ctx)
+		round := silence.Begin(a.look, silence.Client{Via: a.via, Timeout: readTimeout, IsTimeout: isTimeout, Ping: a.ping})
+		c, states := a.surveyOnce(ctx, round)
+		round.End(ctx)
+		c.Abridged = round.HasSkipped()
 		b := c.Budget()
 		perhaps := 0
 		for _, m := range c.Members {
@@ -69,7 +74,12 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 	}
 }
 
-func (a *access) surveyOnce(outer context.Context) (world.Cluster, map[string]endpointState) {
+// ping asks for the member's own copy of the member list.
+func (a *access) ping(ctx context.Context, endpoint string) error {
+	return a.askForMembers(ctx, endpoint).err
+}
+
+func (a *access) surveyOnce(outer context.Context, round *silence.Round) (world.Cluster, map[string]endpointState) {
 	ctx, cancel := context.WithTimeout(outer, readTimeout)
 	defer cancel()
 	var (
@@ -85,9 +95,19 @@ func (a *access) surveyOnce(outer context.Context) (world.Cluster, map[string]en
 			return
 		}
 		wg.Go(func() {
-			s := a.askEndpoint(ctx, endpoint)
+			var s endpointState
+			unlisted := round.Ask(ctx, endpoint, func(ctx context.Context) error {
+				s = a.askEndpoint(ctx, endpoint)
+				return s.err
+			})
+			if isTimeout(unlisted) {
+				unlisted = route.ExplainTimeout(a.look, endpoint, unlisted)
+			}
+			if s.Linear {
+				round.NoteQuorum()
+			}
 			mu.Lock()
-			if err := cmp.Or(s.err, s.Refusal); err != nil {
+			if err := cmp.Or(unlisted, s.Refusal); err != nil {
 				errs[endpoint] = err
 			} else {
 				all = append(all, s)
@@ -258,6 +278,7 @@ func fillMembers(c *world.Cluster, states map[string]endpointState, errs map[str
 		s, ok := states[m.ID]
 		if !ok {
 			m.Why = whyUnanswered(*m, errs)
+			m.Hidden = slices.ContainsFunc(m.ClientURLs, func(u string) bool { return route.IsHidden(errs[u]) })
 			continue
 		}
 		m.Version, m.Applied, m.Revision = s.Version, s.RaftIndex, int64(s.Index)

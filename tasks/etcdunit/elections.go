@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // Elections has the election timeout of a cluster's members, as far as it is known. etcd
@@ -61,7 +62,7 @@ func (e *Elections) Learn(ctx context.Context, l engine.Look, endpoints []string
 	}
 	e.asking = true
 	go func() {
-		for _, host := range hostsAt(l.Cluster, endpoints) {
+		for _, host := range silence.OrderHosts(l, hostsAt(l.Cluster, endpoints)) {
 			r, err := l.At(ctx, host)
 			if err != nil {
 				continue

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 func needsType() *engine.Type {
@@ -147,7 +148,7 @@ type pattern struct {
 
 // findPattern asks the first of the hosts that has etcd.
 func findPattern(ctx context.Context, l engine.Look, hosts []string) pattern {
-	for _, name := range hosts {
+	for _, name := range silence.OrderHosts(l, hosts) {
 		var k lacks
 		r, err := l.At(ctx, name)
 		if err == nil {

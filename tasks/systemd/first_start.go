@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // A new member starts last, when the old one is removed or the old data is replaced. So the plan tries that
@@ -26,6 +27,9 @@ import (
 func precheckStart(ctx context.Context, l engine.Look, a unitArgs, w *world.World) error {
 	if !a.starts() || a.Unit != l.Cluster.Unit {
 		return nil
+	}
+	if err := checkVisibleInNewCluster(ctx, l, w); err != nil {
+		return err
 	}
 	m, planned := w.Cluster.OnHost(l.Host.Name()), w.Hosts[l.Host.Name()]
 	joins := m != nil && m.Planned != ""
@@ -44,6 +48,22 @@ func precheckStart(ctx context.Context, l engine.Look, a unitArgs, w *world.Worl
 	}
 	return engine.Definite(fmt.Errorf("the new member on %s would not start: %s. Correct this first; %s shows the state of the cluster",
 		l.Host.Name(), strings.Join(problems, "; "), advice.Inline("check")))
+}
+
+// checkVisibleInNewCluster refuses a start in a restore or a bootstrap if etcdplay could not see the member. For a member
+// that joins, the task that adds it has checked this.
+func checkVisibleInNewCluster(ctx context.Context, l engine.Look, w *world.World) error {
+	if w.Cluster.Known && !w.Cluster.Replaced {
+		return nil
+	}
+	refusal := route.CheckVisible(ctx, l, l.Host.Name(), w.Cluster.Elsewhere)
+	if refusal == nil || w.Cluster.Replaced {
+		return refusal
+	}
+	if _, err := l.Host.Stat(ctx, path.Join(l.Cluster.DataDir, "member")); err == nil {
+		return nil // an existing member of a cluster that is down
+	}
+	return refusal
 }
 
 // firstStart is the start of a new member in a plan.

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // The etcd of a probe answers nobody, but it listens, so the kernel accepts connections to its peer port.
@@ -29,9 +30,14 @@ const (
 )
 
 // judgePeerPort returns an error if another member cannot connect to the waiting etcd p, and warns if that is not known.
+// It also returns an error if etcdplay has no route to the client port of p.
 func (t *probe) judgePeerPort(ctx context.Context, p proc.Process) error {
 	host := t.Host.Name()
 	t.Say("start probe: connecting to the peer port")
+	// A firewall that rejects connections looks like a closed port until something listens there.
+	if err := route.CheckVisible(ctx, t.Look, host, nil); err != nil {
+		return err
+	}
 	untested, blocked := tryPeerPort(ctx, t.Look, host, recallCluster(ctx, t.Look).Members)
 	if ctx.Err() != nil {
 		return ctx.Err()

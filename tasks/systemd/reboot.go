@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // Why a host is rebooted once. The intent has the boot ID, and the command acts only in that boot. It
@@ -154,6 +155,7 @@ func applyReboot(ctx context.Context, h engine.Hands, _ rebootArgs, s rebootStat
 
 // awaitBoot waits until the host is in another boot than before.
 func awaitBoot(ctx context.Context, l engine.Look, before rebootState) (rebootResults, error) {
+	defer silence.NoteStart(l)
 	l.Say("waiting until %s is back", l.Host.Name())
 	var boot string
 	err := engine.Poll(ctx, time.Second, func(ctx context.Context) (done bool, err error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // Unit brings a unit into a state.
@@ -103,6 +104,9 @@ func verifyMember(ctx context.Context, l engine.Look, a unitArgs, r unitResults)
 		return err
 	}
 	startedMember := a.Unit == l.Cluster.Unit && a.starts() && r.Changed
+	if startedMember {
+		silence.NoteStart(l)
+	}
 	if !startedMember || !a.waits() || l.Earlier == nil {
 		return nil
 	}

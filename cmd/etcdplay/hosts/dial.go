@@ -28,7 +28,8 @@ const (
 // address. If that host is slow or unreachable, another connected host is tried as
 // well: otherwise a broken sshd would look like a broken etcd. If there is none, or hosts
 // are not reached by SSH, the address is dialled from this machine. The address of a
-// container, and a loopback address, are dialled only through the member's host.
+// container, and a loopback address, are dialled only through the member's host. If that
+// host prohibits forwarding and no other route leads to the member, the error is a *conn.NoRouteError.
 func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := p.dial(ctx, addr)
 	if err != nil {
@@ -53,10 +54,20 @@ func (p *Pool) dialStated(ctx context.Context, own *engine.HostSpec, onlyThere b
 		return p.dialUnowned(ctx, addr)
 	case !isSSH(*own):
 		return DialDirectly(ctx, addr)
-	case onlyThere:
-		return p.dialThroughOwner(ctx, *own, addr)
 	}
-	return p.dialBothWays(ctx, *own, addr)
+	dial := p.dialBothWays
+	if onlyThere {
+		dial = p.dialThroughOwner
+	}
+	c, err := dial(ctx, *own, addr)
+	if errors.Is(err, conn.ErrNoForwarding) {
+		p.routes.NoteProhibited(addr, &conn.NoRouteError{Host: own.Name, Address: addr})
+		c, err = p.dialAround(ctx, *own, onlyThere, addr)
+	}
+	if err == nil || isPortRefused(err) {
+		p.routes.NoteProhibited(addr, nil)
+	}
+	return c, err
 }
 
 // dialUnowned connects through any connected host, or else from this machine. A loopback address gets here only as an
@@ -64,7 +75,11 @@ func (p *Pool) dialStated(ctx context.Context, own *engine.HostSpec, onlyThere b
 func (p *Pool) dialUnowned(ctx context.Context, addr string) (net.Conn, error) {
 	if other := p.connectedHost(""); other != nil {
 		c, err := other.Dial(ctx, addr)
-		if err == nil || !locality.IsOwnURL("//"+addr) {
+		isLoopback := locality.IsOwnURL("//" + addr)
+		if errors.Is(err, conn.ErrNoForwarding) && !isLoopback {
+			return dialFirst(ctx, addr, p.listDetours(engine.HostSpec{Name: other.Name()}))
+		}
+		if err == nil || !isLoopback {
 			return c, err
 		}
 	}
@@ -103,7 +118,7 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 		c, err := p.dialThroughOwner(ctx, own, addr)
 		first <- result{c, p.noteRefusedKey(err)}
 	}()
-	var another func(context.Context, string) (net.Conn, error)
+	var another dialer
 	var wrongKey *ssh.HostKeyError
 	for _, wait := range []time.Duration{secondWayAfter, directWayAfter} {
 		select {
@@ -129,6 +144,9 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 	}
 	go func() {
 		c, err := another(ctx, addr)
+		if errors.Is(err, conn.ErrNoForwarding) {
+			c, err = dialFirst(ctx, addr, p.listDetours(own))
+		}
 		second <- result{c, err}
 	}()
 	closeLate := func(late chan result) {
@@ -141,6 +159,10 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 		if r.err == nil {
 			go closeLate(second)
 			return r.conn, nil
+		}
+		if errors.Is(r.err, conn.ErrNoForwarding) { // the caller tries all other routes, within a limit
+			go closeLate(second)
+			return nil, r.err
 		}
 		if r := <-second; r.err == nil {
 			return r.conn, nil
@@ -221,8 +243,12 @@ func (p *Pool) dialThroughOwner(ctx context.Context, own engine.HostSpec, addr s
 		return nil, err
 	}
 	p.unanswered.Store(addr, true)
-	if to, loopErr := loopback(); loopErr == nil {
+	to, loopErr := loopback()
+	if loopErr == nil {
 		return to, nil
+	}
+	if errors.Is(err, conn.ErrNoForwarding) && listensOnLoopback(own, port) { // PermitOpen may allow only this address
+		return nil, loopErr
 	}
 	return nil, err // of the address that was asked for
 }

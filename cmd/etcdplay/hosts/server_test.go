@@ -30,6 +30,7 @@ type server struct {
 	signer gossh.Signer
 
 	silent    atomic.Bool  // accepts connections and never answers
+	prohibits atomic.Bool  // forwards no connections
 	connected atomic.Int64 // connections to the server
 	logins    atomic.Int64
 	forwarded atomic.Int64 // connections made for clients
@@ -123,6 +124,10 @@ func (s *server) serve(c net.Conn, config *gossh.ServerConfig, home string) {
 
 // forward connects a client to the address that it asks for.
 func (s *server) forward(n gossh.NewChannel) {
+	if s.prohibits.Load() {
+		_ = n.Reject(gossh.Prohibited, "open failed")
+		return
+	}
 	var to struct {
 		Host       string
 		Port       uint32

@@ -371,7 +371,7 @@ func (n *native) dial(ctx context.Context, addr string) (net.Conn, error) {
 		case err == nil:
 			return newDeadlineConn(to), nil
 		case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
-			return nil, fmt.Errorf("%s: the host's sshd refuses to forward connections, see its AllowTcpForwarding: %w", addr, err)
+			return nil, fmt.Errorf("%s: %w: %w", addr, conn.ErrNoForwarding, err)
 		case errors.As(err, &refused) && refused.Reason == ssh.ConnectionFailed:
 			// The message is that of the host's connect, such as "Connection refused".
 			return nil, fmt.Errorf("%s: %w", addr, &net.OpError{Op: "dial", Net: "tcp", Err: errors.New(strings.ToLower(refused.Message))})

@@ -28,6 +28,9 @@ type openSSH struct {
 	knownHosts []string // the files for the host and its jump hosts
 	attempts   *attempts
 
+	life context.Context // ends at close, which must not wait for a login to a lost host
+	end  context.CancelFunc
+
 	connectToken chan struct{} // holds one token: the right to connect
 	mu           sync.Mutex
 	dir          string    // private; empty before the first connection
@@ -42,6 +45,7 @@ func newOpenSSH(c Config, hops []hop) *openSSH {
 	for _, h := range slices.Backward(hops) {
 		o.knownHosts = append(o.knownHosts, h.knownHosts...)
 	}
+	o.life, o.end = context.WithCancel(context.Background())
 	o.connectToken <- struct{}{}
 	return o
 }
@@ -124,6 +128,9 @@ func (o *openSSH) waitForMaster(ctx context.Context) error {
 		case <-ctx.Done():
 			o.stopMaster()
 			return ctx.Err()
+		case <-o.life.Done():
+			o.stopMaster()
+			return net.ErrClosed
 		case <-limit:
 			o.stopMaster()
 			return fmt.Errorf("%w: the system's ssh timed out", conn.ErrUnreachable)
@@ -204,9 +211,31 @@ func (o *openSSH) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	if refusal != "" {
 		p.Close()
+		switch reason := o.awaitOpenFailure(ctx, addr); {
+		case strings.HasPrefix(reason, "administratively prohibited"):
+			return nil, fmt.Errorf("%s: %w: %s", addr, conn.ErrNoForwarding, reason)
+		case reason == "connect failed: Connection refused":
+			refusal = "connection refused"
+		}
 		return nil, fmt.Errorf("dial %s: %s", addr, refusal)
 	}
 	return newDeadlineConn(p), nil
+}
+
+// awaitOpenFailure returns sshd's reason for the last failed connection to addr, or "". Only the master learns that
+// reason, and its log may arrive a moment after the failure.
+func (o *openSSH) awaitOpenFailure(ctx context.Context, addr string) string {
+	o.mu.Lock()
+	log := o.masterLog
+	o.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	for {
+		reason, isLatest := findOpenFailure(log.String(), addr)
+		if isLatest || pause(ctx, 5*time.Millisecond, nil) != nil {
+			return reason
+		}
+	}
 }
 
 // stopMaster kills the master, if there is one.
@@ -220,6 +249,7 @@ func (o *openSSH) stopMaster() {
 }
 
 func (o *openSSH) close() error {
+	o.end()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.closed = true
@@ -240,7 +270,7 @@ func (l *lockedBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.b.Len() > 16<<10 {
-		l.b.Reset()
+		l.b.Next(l.b.Len() - 8<<10)
 	}
 	return l.b.Write(p)
 }

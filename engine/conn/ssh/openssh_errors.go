@@ -82,3 +82,29 @@ func parseHostKeyError(knownHosts, said string) error {
 	}
 	return e
 }
+
+// channelPattern matches the master's messages about a forwarding: its address, its channel, and why that has failed.
+var channelPattern = lazyregexp.New(`channel_connect_stdio_fwd:? (\S+)|channel (\d+): (?:new|open failed: ([^\r\n]+))`)
+
+// findOpenFailure returns the reason for the last failed forwarding to addr in the master's log; "" if there is none.
+// isLatest says that no other forwarding to addr has begun since.
+func findOpenFailure(log, addr string) (reason string, isLatest bool) {
+	addr = strings.NewReplacer("[", "", "]", "").Replace(addr)
+	targets := map[string]string{} // by channel
+	next := ""
+	for _, m := range channelPattern.FindAllStringSubmatch(log, -1) {
+		target, channel, failure := m[1], m[2], m[3]
+		switch {
+		case target != "":
+			next = target
+			isLatest = isLatest && target != addr
+		case failure == "":
+			targets[channel] = next
+			next = ""
+		case targets[channel] == addr:
+			reason = failure
+			isLatest = true
+		}
+	}
+	return reason, isLatest
+}

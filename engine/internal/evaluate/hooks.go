@@ -29,7 +29,7 @@ func FindInterrupted(p *engine.Program, c *world.Cluster, host string, v world.V
 		return v.Interrupts
 	}
 	mayServe := func(m world.Member) bool {
-		return !m.Learner && (m.Health == world.Healthy || m.Standing == world.Leaderless || m.Silent || m.Refused)
+		return !m.Learner && (m.Health == world.Healthy || m.Standing == world.Leaderless || m.Silent || m.Refused || m.Hidden)
 	}
 	if m := c.OnHost(host); c.Known && m != nil {
 		if mayServe(*m) {

@@ -13,6 +13,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -44,6 +45,9 @@ const (
 	// the others.
 	firstAnswer = 10 * time.Second
 	lateAnswer  = 3 * time.Second
+
+	// silentAnswer replaces lateAnswer once only hosts of Request.Silent are missing.
+	silentAnswer = 500 * time.Millisecond
 )
 
 // Lease is an engine's exclusive right to change a cluster, kept on the cluster's hosts.
@@ -112,7 +116,7 @@ func (l *Lease) acquire(ctx context.Context, w Request, hosts []engine.HostSpec,
 	told, yield := false, false
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, leaseStale/20) {
 		began := time.Now()
-		rivals, err := l.claimAll(ctx, yield, w.Say)
+		rivals, err := l.claimAll(ctx, yield, w)
 		if err == nil && len(rivals) == 0 && !yield {
 			l.mu.Lock()
 			l.taken, l.asked, l.claim.Working = true, began, true
@@ -162,16 +166,24 @@ func (c claim) staleAfter() time.Duration {
 
 // claimAll claims all hosts, or with onlyRead only reads their claims. It returns the claims
 // of other engines, in the order of the hosts.
-func (l *Lease) claimAll(ctx context.Context, onlyRead bool, say func(string)) ([]*rival, error) {
+func (l *Lease) claimAll(ctx context.Context, onlyRead bool, w Request) ([]*rival, error) {
 	hosts := l.presentHosts()
 	rivals := make([]*rival, len(hosts))
-	errs := askHosts(ctx, firstAnswer, hosts, func(ctx context.Context, i int) (err error) {
+	asking, cancel := context.WithCancel(ctx)
+	defer cancel()
+	isExpected := func(h *leasedHost) bool { return !slices.Contains(w.Silent, h.spec.Name) }
+	var missing atomic.Int64
+	missing.Store(int64(lists.Count(hosts, isExpected)))
+	errs := askHosts(asking, firstAnswer, hosts, func(ctx context.Context, i int) (err error) {
 		rivals[i], err = l.claimHost(ctx, hosts[i], onlyRead)
+		if err == nil && isExpected(hosts[i]) && missing.Add(-1) == 0 {
+			time.AfterFunc(silentAnswer, cancel)
+		}
 		return err
 	})
 	for i, h := range hosts {
 		if h.away = errs[i] != nil; h.away && ctx.Err() == nil && !errors.Is(errs[i], conn.ErrUnreachable) && !errors.Is(errs[i], conn.ErrRefused) {
-			say(fmt.Sprintf("cannot check whether another etcdplay is working on host %s: %s", h.spec.Name, prose.OneLine(errs[i].Error())))
+			w.Say(fmt.Sprintf("cannot check whether another etcdplay is working on host %s: %s", h.spec.Name, prose.OneLine(errs[i].Error())))
 		}
 	}
 	return slices.DeleteFunc(rivals, func(r *rival) bool { return r == nil }), ctx.Err()

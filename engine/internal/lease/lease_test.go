@@ -274,3 +274,22 @@ func TestHolderIsPrintable(t *testing.T) {
 		t.Errorf("got %q", text)
 	}
 }
+
+// TestSilentHost does not wait again for a host that the plan has found silent, but still waits for a slow one.
+func TestSilentHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hosts := newLineHosts()
+		delays := map[string]time.Duration{"b": time.Second, "c": time.Hour}
+		l := &Lease{Host: func(ctx context.Context, spec engine.HostSpec) (conn.Leaser, error) {
+			engine.Sleep(ctx, delays[spec.Name])
+			return hosts[spec.Name], ctx.Err()
+		}}
+		defer Release(l)
+		began := time.Now()
+		request := Request{Program: &engine.Program{}, Silent: []string{"c"}, Say: func(string) {}}
+		err := l.acquire(t.Context(), request, []engine.HostSpec{{Name: "a"}, {Name: "b"}, {Name: "c"}}, "")
+		if took := time.Since(began); err != nil || took >= lateAnswer || !hosts["b"].hasLine() {
+			t.Errorf("got %v after %s, want a claim on b in less than %s", err, took, lateAnswer)
+		}
+	})
+}

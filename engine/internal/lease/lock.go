@@ -39,6 +39,7 @@ type Request struct {
 	Holder   outcome.Holder
 	Stop     <-chan struct{} // closed when the operator no longer wants the run
 	Say      func(string)    // shows the operator why it takes long
+	Silent   []string        // hosts whose members the plan has already waited for in vain
 }
 
 // Take excludes other engines from the cluster until the lock is released: first

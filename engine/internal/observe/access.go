@@ -25,6 +25,7 @@ type Access struct {
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Survey   func(ctx context.Context, l engine.Look, endpoints []string) world.Cluster
 	Kept     *engine.Kept
+	Silence  engine.SilencePolicy
 }
 
 // SurveyCluster reads the cluster, if the inventory has endpoints. A cluster that has replaced the
@@ -55,6 +56,7 @@ func (a Access) NewLook(p *engine.Program, host conn.Reader) engine.Look {
 	}
 	return engine.Look{
 		Host: host, Cluster: cluster, RunID: a.Identity.ID, StateDir: a.StateDir, Version: a.Version, Dial: a.Dial, At: at, AtNow: at, Kept: a.Kept,
+		Silence: a.Silence,
 		DialFrom: func(ctx context.Context, name, addr string) (net.Conn, error) {
 			h, err := at(ctx, name)
 			if err != nil {

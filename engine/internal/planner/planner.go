@@ -56,9 +56,9 @@ type planner struct {
 	attrs    map[hostFolder]conn.Attr // that the planned changes give to folders
 	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
 
-	survey   func(context.Context)  // reads the cluster anew
-	quiet    time.Time              // when that was called last; see engine.Look.Quiet
-	observed map[string]observation // those that were begun before it is their turn, by address
+	survey   func(context.Context, engine.SilencePolicy) // reads the cluster anew
+	quiet    time.Time                                   // when that was called last; see engine.Look.Quiet
+	observed map[string]observation                      // those that were begun before it is their turn, by address
 
 	mu    sync.Mutex // of hosts: a task may observe several at once
 	hosts map[string]conn.Reader
@@ -66,7 +66,30 @@ type planner struct {
 
 // MakeNew plans a new run. What would stop the run is in Plan.Failed; an error means that no plan could be made.
 func MakeNew(ctx context.Context, p *engine.Program, env Env) (*Plan, error) {
+	env.Silence = engine.SkipSilentIfQuorum
+	m := newPlanner(p, env)
+	plan, err := m.make(ctx, p)
+	if err != nil || len(plan.Failed) == 0 || !m.hasSilenceEnded(ctx) {
+		return plan, err
+	}
+	env.Silence = engine.AwaitSilent
 	return newPlanner(p, env).make(ctx, p)
+}
+
+// hasSilenceEnded waits once more for the members that the plan has found silent, and reports whether one of them
+// answers now. A plan must not be refused because of a member that was only slow.
+func (m *planner) hasSilenceEnded(ctx context.Context) bool {
+	silent := lists.Filter(m.plan.Cluster.Members, func(member world.Member) bool { return member.Silent })
+	if len(silent) == 0 || m.plan.Before.LacksQuorum() { // without a quorum, every survey has waited
+		return false
+	}
+	patient := m.env.Access
+	patient.Silence = engine.AwaitSilent
+	now := patient.SurveyCluster(ctx, m.plan.Program, false, nil, time.Time{})
+	return slices.ContainsFunc(silent, func(before world.Member) bool {
+		member := now.Member(before.ID)
+		return member != nil && !member.Silent
+	})
 }
 
 // MakeRest plans the rest of a past run: its resume or, with closes, its abort. It changes past as the run would.
@@ -94,15 +117,17 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if m.resumed != nil {
 		replaced, elsewhere = m.resumed.past.Replaced, slices.Concat(m.resumed.past.Elsewhere, m.joinedEndpoints(p))
 	}
-	m.survey = func(ctx context.Context) {
+	m.survey = func(ctx context.Context, silence engine.SilencePolicy) {
+		access := m.env.Access
+		access.Silence = silence
 		m.quiet = time.Now()
-		m.world.Cluster = m.env.SurveyCluster(ctx, p, replaced, elsewhere, m.quiet)
+		m.world.Cluster = access.SurveyCluster(ctx, p, replaced, elsewhere, m.quiet)
 		m.plan.Before, m.plan.Cluster = m.world.Cluster.Budget(), m.world.Clone().Cluster
 		if !m.changed {
 			m.without = nil
 		}
 	}
-	m.survey(ctx)
+	m.survey(ctx, m.env.Silence)
 	s := evaluate.NewScope(m.env.Identity)
 	w := planWalk{planner: m, program: p}
 	err := errClosed // of a run that has ended, only hooks are left

@@ -236,7 +236,7 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 	}
 	e.Verdict = t.Type.Guard(e.Host, args, state, w.world.WithStopped(w.alongside))
 	for again := 0; again < observe.SurveysAgain && w.mayPass(t, e) && engine.Sleep(ctx, observe.PauseAgain); again++ {
-		w.survey(ctx)
+		w.survey(ctx, engine.AwaitSilent)
 		e.Verdict = t.Type.Guard(e.Host, args, state, w.world.WithStopped(w.alongside))
 	}
 	w.adviseOnLoopback(t, e.Verdict)

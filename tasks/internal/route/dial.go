@@ -63,6 +63,9 @@ func (w Way) mayBeElsewhere(err error) bool {
 	if errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused) {
 		return false
 	}
+	if errors.Is(err, conn.ErrNoForwarding) { // any route that the host could show needs forwarding too
+		return false
+	}
 	isRefused := strings.Contains(strings.ToLower(err.Error()), "connection refused") // sshd sends only the text
 	return !isRefused || w.isAlone || engine.IsComposeService(w.setup.Unit)
 }

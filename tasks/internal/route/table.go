@@ -30,6 +30,8 @@ type Open func(context.Context, engine.HostSpec) (conn.Reader, error)
 type Table struct {
 	open Open
 
+	prohibited sync.Map // by address, the error of NoteProhibited
+
 	mu       sync.Mutex
 	cluster  engine.Cluster
 	specs    []engine.HostSpec

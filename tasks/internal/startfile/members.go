@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // memberTimeout bounds the reading of another host, which may be lost.
@@ -21,7 +22,7 @@ func readEach(ctx context.Context, l engine.Look, hosts []string, read func(cont
 		if l.At == nil {
 			return none
 		}
-		if r, err := l.At(ctx, host); err == nil {
+		if r, err := silence.Reach(ctx, l, host); err == nil {
 			if s, err := FindOn(ctx, r, l.Cluster); err == nil && read(ctx, r, s) == nil {
 				return *s
 			}

@@ -18,6 +18,7 @@ func Cluster(ctx context.Context, l engine.Look, endpoints []string) world.Clust
 		return c
 	}
 	if overV2 := etcd2.Survey(ctx, l, endpoints); overV2.Known {
+		overV2.Abridged = overV2.Abridged || c.Abridged
 		return overV2
 	}
 	return c

@@ -30,6 +30,7 @@ type farLine struct {
 	real   runs.Env
 	work   chan func() // made outside the bubble
 	settle func()      // waits until the real cluster has come to rest after a change
+	silent string      // an address that drops all packets; "" for none
 
 	mu       sync.Mutex
 	begun    time.Time
@@ -74,6 +75,10 @@ func (l *farLine) host(_ context.Context, spec engine.HostSpec) (h conn.Host, er
 
 // dial connects to a server in the bubble that passes requests on to the member.
 func (l *farLine) dial(ctx context.Context, addr string) (c net.Conn, err error) {
+	if addr == l.silent {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	l.outside(func(ctx context.Context) {
 		if c, err = l.real.Dial(ctx, addr); err == nil {
 			c.Close()

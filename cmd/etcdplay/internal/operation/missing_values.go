@@ -59,7 +59,8 @@ func (m *Missing) Check(value string) engine.Diagnostics {
 // FindDown asks the cluster for the hosts of the members that do not serve. It returns none if no member answers.
 func (m *Missing) FindDown(ctx context.Context) (hosts []string) {
 	for _, member := range m.binding.surveyUnbound(ctx, m.cluster).Members {
-		if member.Health != world.Healthy && !member.Refused && member.Host != "" {
+		mayServe := member.Health == world.Healthy || member.Refused || member.Hidden
+		if !mayServe && member.Host != "" {
 			hosts = append(hosts, member.Host)
 		}
 	}

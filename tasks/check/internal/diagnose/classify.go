@@ -146,7 +146,7 @@ func (j *judge) classifyProcess(m world.Member, onHost recovery.Process) recover
 		return recovery.Serving
 	case answers && !j.HasQuorum():
 		return recovery.Waiting
-	case m.Refused:
+	case m.Refused, m.Hidden:
 		return recovery.Hidden
 	case j.HasQuorum() && j.mayServeOthers(m):
 		return recovery.Hidden

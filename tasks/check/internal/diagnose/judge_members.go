@@ -15,6 +15,8 @@ func (j *judge) judgeMembers() {
 		isDown := m.Health != world.Healthy
 		switch {
 		case j.isUnasked(m): // has a finding of its own
+		case m.Hidden:
+			j.add(Warning, "member-down", j.LabelOf(m), MemberWithoutRoute{m})
 		case m.Refused:
 			j.judgeRefused(m)
 		case isDown && !j.HasQuorum(): // the finding on the quorum names it

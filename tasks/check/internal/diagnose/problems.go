@@ -74,6 +74,8 @@ type (
 	MemberInOtherCluster struct{ ClusterID string }
 	// MemberHidden does not answer here, but the cluster could have no quorum without such members.
 	MemberHidden struct{ Down Down }
+	// MemberWithoutRoute cannot be asked, because its host prohibits forwarding.
+	MemberWithoutRoute struct{ Member world.Member }
 	// MemberRefuses does not accept etcdplay, or the other way round.
 	MemberRefuses struct{ Member world.Member }
 	// MemberRefusesOnBadData has the users of data that it should not run on.

@@ -221,7 +221,7 @@ func (j *judge) replaceMember(cost Cost, m world.Member) Remedy {
 	switch {
 	case host == "":
 		return j.removeMember(RemovesMember, m)
-	case m.Health == world.Healthy || m.Refused:
+	case m.Health == world.Healthy || m.Refused || m.Hidden:
 		return j.newRemedy(cost, "replace-member", "failed="+host, "even_if_healthy=true")
 	}
 	return j.newRemedy(cost, "replace-member", "failed="+host)

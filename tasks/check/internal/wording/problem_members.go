@@ -28,6 +28,9 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 	case diagnose.MemberHidden:
 		return say(fmt.Sprintf("Member %s does not serve requests from this machine (%s), but the cluster has a quorum, so it probably serves other clients.", f.About, w.describeDown(p.Down)),
 			"Check the network between this machine and the member's host.")
+	case diagnose.MemberWithoutRoute:
+		return say(fmt.Sprintf("Cannot determine whether member %s serves: %s.", f.About, p.Member.Why),
+			"Allow forwarding in that sshd (AllowTcpForwarding, DisableForwarding, PermitOpen), then check again.")
 	case diagnose.MemberRefuses:
 		return say(fmt.Sprintf("Cannot determine whether member %s serves: %s.", f.About, p.Member.Why),
 			"Correct the certificates or the credentials, then check again.")

@@ -25,6 +25,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // Timeouts of single requests with etcd's default election timeout; with a longer one
@@ -57,6 +58,7 @@ type Cluster struct {
 	ReadTimeout time.Duration // for one read
 	Elections   *etcdunit.Elections
 	Reads       *quorumReads     // nil outside a survey
+	round       *silence.Round   // nil outside a survey and a reading of the member list
 	versions    *clusterVersions // of the last survey; nil before one
 	versionAt   string           // the client URL that each survey asks for the cluster's version; "" for none
 	Recent      *surveyed        // stands for the first try of the next survey; may be nil
@@ -158,6 +160,10 @@ func (a *Cluster) openClientExcept(ctx context.Context, endpoint string, not *po
 // ReadFrom sends a read to an endpoint. If a reused connection turns out to be broken,
 // it tries again with a new one, since that says nothing about the endpoint.
 func (a *Cluster) ReadFrom(ctx context.Context, endpoint string, ask func(c *Client) error) error {
+	return a.round.Ask(ctx, endpoint, func(ctx context.Context) error { return a.sendRead(ctx, endpoint, ask) })
+}
+
+func (a *Cluster) sendRead(ctx context.Context, endpoint string, ask func(c *Client) error) error {
 	var not *pooledClient
 	for {
 		c, err := a.openClientExcept(ctx, endpoint, not)

@@ -25,7 +25,7 @@ func ClusterVersion(ctx context.Context, l engine.Look) string {
 // clusterVersions has what members have answered for the version of the cluster, for one survey. Each
 // answer needs a connection of its own. A nil *clusterVersions keeps nothing.
 type clusterVersions struct {
-	byURL sync.Map // the function that returns the answer
+	byURL sync.Map // the *sharedCall of the answer
 }
 
 // read returns the answer of the member at a client URL.

@@ -149,7 +149,9 @@ func (a *Cluster) readListOnce(outer context.Context, wait time.Duration) (l Lis
 	ctx, cancel := context.WithTimeout(outer, wait)
 	defer cancel()
 	var heard listAnswers
-	for s := range a.askForLists(ctx) {
+	once := a.beginRound()
+	defer once.round.End(outer)
+	for s := range once.askForLists(ctx) {
 		heard.add(s)
 		if s.err != nil {
 			continue
@@ -157,6 +159,9 @@ func (a *Cluster) readListOnce(outer context.Context, wait time.Duration) (l Lis
 		id := s.response.Header.ClusterId
 		best := heard.findBest(id, a.Leaving)
 		isAuthoritative := best != nil && best.linear && best.memberID() != a.Leaving
+		if isAuthoritative {
+			once.round.NoteQuorum()
+		}
 		isOneCluster := len(findApart(heard.lists)) == 0 && !mayBeSeparate(heard.lists)
 		if isAuthoritative && a.isMajority(len(heard.groupEndpoints()[id])) && isOneCluster {
 			return listingFrom(*best), 0, nil

@@ -10,7 +10,7 @@ import (
 // one, and each costs the cluster a round of heartbeats, so they share it. A nil *quorumReads shares
 // nothing.
 type quorumReads struct {
-	byClient sync.Map // *pooledClient to the function that returns its read
+	byClient sync.Map // *pooledClient to the *sharedCall of its read
 }
 
 // Read returns a linearizable read that c's connection has served since the survey began.
@@ -25,10 +25,23 @@ func (q *quorumReads) Read(c *Client) (*clientv3.GetResponse, error) {
 // share returns the answer of the first call with this key, which calls keeps. A failure is not shared: it may be
 // that of another request's context.
 func share[T any](calls *sync.Map, key any, ask func() (T, error)) (T, error) {
-	first, isShared := calls.LoadOrStore(key, sync.OnceValues(ask))
-	answer, err := first.(func() (T, error))()
-	if err != nil && isShared {
+	kept, isShared := calls.LoadOrStore(key, &sharedCall[T]{done: make(chan struct{})})
+	first := kept.(*sharedCall[T])
+	if !isShared {
+		defer close(first.done)
+		first.answer, first.err = ask()
+		return first.answer, first.err
+	}
+	<-first.done
+	if first.err != nil {
 		return ask()
 	}
-	return answer, err
+	return first.answer, nil
+}
+
+// sharedCall has a channel instead of a sync.Once, because waiting for a mutex stops the clock of testing/synctest.
+type sharedCall[T any] struct {
+	done   chan struct{}
+	answer T
+	err    error
 }

@@ -65,6 +65,9 @@ func (a *Cluster) findRecent(inPlan bool) *surveyed {
 	if r == nil || a.Look.Quiet.IsZero() || r.began.Before(a.Look.Quiet) {
 		return nil
 	}
+	if r.cluster.Abridged && a.Look.Silence == engine.AwaitSilent {
+		return nil
+	}
 	limit := min(r.ended.Sub(r.began)/3, maxage.SurveyInRun) // a third is less than a round trip
 	if inPlan {
 		limit = maxage.SurveyInPlan

@@ -20,12 +20,13 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // Survey reads the state of the cluster: its members, and of each whether it serves a
 // linearizable read, its version, its alarms, how far it is behind the leader and whether it
 // has lost writes. It asks all members at once, so it takes about 3 s at most if members are
-// dead; the others are then asked again, so that their answers are fresh. Without
+// dead; the others are then asked again, so that their answers are fresh. l.Silence may shorten that wait. Without
 // a quorum, the members are those that one of them remembers, and none is healthy. The
 // Cluster is not Known if no member answers, if the endpoints belong to different
 // clusters, or if the cluster is not the inventory's.
@@ -88,6 +89,8 @@ func (a *Cluster) Survey(ctx context.Context) world.Cluster {
 // was busy for a moment is not reported as unhealthy, and up to most times without a quorum.
 func (a *Cluster) SurveyWithRetries(ctx context.Context, tries, most int) world.Cluster {
 	var outage world.Budget
+	policy := a.Look.Silence
+	defer func() { a.Look.Silence = policy }()
 	for try := 1; ; try++ {
 		s := a.recallOrSurvey(ctx)
 		c := s.cluster
@@ -99,6 +102,11 @@ func (a *Cluster) SurveyWithRetries(ctx context.Context, tries, most int) world.
 		}
 		if b.LacksQuorum() && time.Since(s.began) > a.Elections.Timeout() { // else reads failed at a change of the leader
 			outage = b
+		}
+		// A member that has just fallen silent in a run gets all tries. A plan waits again before it refuses.
+		isNewInRun := a.Look.Task != "" && !c.Abridged
+		if policy == engine.SkipSilentIfQuorum && (isNewInRun || b.LacksQuorum()) {
+			a.Look.Silence = engine.AwaitSilent
 		}
 	}
 }
@@ -113,9 +121,11 @@ func (a *Cluster) recallOrSurvey(ctx context.Context) surveyed {
 	if url := a.versionAt; url != "" {
 		go a.versions.read(ctx, *a, url)
 	}
-	once, began := *a, time.Now()
+	once, began := a.beginRound(), time.Now()
 	once.Reads = &quorumReads{}
 	s := once.surveyOnce(ctx)
+	once.round.End(ctx)
+	s.cluster.Abridged = once.round.HasSkipped()
 	s.began, s.versions = began, a.versions
 	if ctx.Err() == nil {
 		a.keepSurvey(s)
@@ -131,6 +141,7 @@ type memberAnswer struct {
 	why          string // why it is unhealthy; "" if it served its read
 	otherCluster string // ID of the cluster on whose data it runs, if that is not this one
 	timedOut     bool   // it gave no answer in time, not even a refusal
+	hidden       bool   // see world.Member.Hidden
 	refused      bool   // it answered, but one side refused the other's certificate, or etcd the login
 }
 
@@ -171,6 +182,9 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		states = map[memberKey]*memberAnswer{}
 	)
 	for s := range heard.untilAgreed(answers, len(a.Endpoints)) {
+		if s.linear {
+			a.round.NoteQuorum()
+		}
 		id := s.response.Header.ClusterId
 		members := ListedFrom(s.response.Members)
 		for _, m := range members {
@@ -290,7 +304,7 @@ func (a *Cluster) askMember(ctx context.Context, m memberlist.Member, urls []str
 		if best.status != nil {
 			break
 		}
-		if f := <-answers; f.status != nil || best.why == "" {
+		if f := <-answers; f.status != nil || f.hidden || best.why == "" {
 			best = f
 		}
 	}
@@ -314,10 +328,14 @@ func (a *Cluster) askEndpoint(ctx context.Context, endpoint string, m memberlist
 		})
 	})
 	status, err := a.ReadStatus(ctx, endpoint)
+	if isTimeout(err) {
+		err = route.ExplainTimeout(a.Look, endpoint, err)
+	}
 	wg.Wait()
 	switch {
 	case err != nil:
 		f.why, f.timedOut, f.refused = DescribeConnectError(err), isTimeout(err), CredentialsRefused(err)
+		f.hidden = route.IsHidden(err)
 	case status.Header.ClusterId != clusterID:
 		f.otherCluster = memberlist.HexID(status.Header.ClusterId)
 		f.why = "runs on the data of another cluster, " + f.otherCluster
@@ -396,6 +414,7 @@ func fillMembers(c *world.Cluster, states map[string]*memberAnswer) {
 			continue
 		}
 		m.Health, m.Why, m.Standing, m.Refused, m.Silent = world.Unhealthy, f.why, f.quorumPart(), f.refused, f.timedOut
+		m.Hidden = f.hidden
 		if f.status == nil {
 			continue
 		}

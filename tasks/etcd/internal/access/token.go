@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 // SharedToken is the login of a run: the token that one member gave for the password
@@ -275,7 +276,7 @@ func (a *Cluster) authenticate(ctx context.Context, cc *grpc.ClientConn) (string
 // tokenFromVoter logs in at an endpoint other than the learner's. It returns err, the
 // learner's refusal, if there is none, and else why the login has failed there.
 func (a *Cluster) tokenFromVoter(ctx context.Context, learner *grpc.ClientConn, err error) (string, error) {
-	for _, endpoint := range a.Endpoints {
+	for _, endpoint := range silence.OrderEndpoints(a.Look, a.via, a.Endpoints) {
 		c, openErr := a.OpenClient(ctx, endpoint)
 		if openErr != nil {
 			continue

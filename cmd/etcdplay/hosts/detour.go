@@ -1,0 +1,152 @@
+package hosts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
+)
+
+// detourLimit is how long the other routes get if a member's host prohibits forwarding.
+const detourLimit = 1500 * time.Millisecond
+
+type dialer func(ctx context.Context, addr string) (net.Conn, error)
+
+// listDetours returns the routes that avoid a host's sshd: through the other hosts in use, and from this machine.
+func (p *Pool) listDetours(avoid engine.HostSpec) (detours []dialer) {
+	if p.isStraight(avoid) {
+		detours = append(detours, DialDirectly)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.specs {
+		c := p.connections[s.Name]
+		if c == nil || s.Name == avoid.Name || !isSSH(s) {
+			continue
+		}
+		if c.loggedIn || c.connected || c.attempt != nil {
+			detours = append(detours, c.host.Dial)
+		}
+	}
+	return detours
+}
+
+// dialFirst tries all routes at once, and returns the first connection. If all fail, the error is a refused connection
+// if there was one.
+func dialFirst(ctx context.Context, addr string, routes []dialer) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	connected := make(chan net.Conn)
+	failed := make(chan error, len(routes))
+	for _, dial := range routes {
+		go func() {
+			c, err := dial(ctx, addr)
+			if err != nil {
+				failed <- err
+				return
+			}
+			select {
+			case connected <- c:
+			case <-ctx.Done():
+				c.Close()
+				failed <- ctx.Err()
+			}
+		}()
+	}
+	cause := fmt.Errorf("%s: %w", addr, conn.ErrNoForwarding)
+	for range routes {
+		select {
+		case c := <-connected:
+			return c, nil
+		case err := <-failed:
+			isOfRoute := errors.Is(err, conn.ErrNoForwarding) || isHostLost(err)
+			if !isOfRoute && !isPortRefused(cause) {
+				cause = err
+			}
+		}
+	}
+	return nil, cause
+}
+
+// isPortRefused goes by the text, because sshd sends nothing else.
+func isPortRefused(err error) bool {
+	return !isHostLost(err) && strings.Contains(strings.ToLower(err.Error()), "connection refused")
+}
+
+// dialAround connects to a member whose host prohibits forwarding. A refused connection on a detour does not prove that
+// the member is down: it may listen only on loopback, or a firewall may reject the connection. So the host is asked too.
+func (p *Pool) dialAround(ctx context.Context, own engine.HostSpec, onlyThere bool, addr string) (net.Conn, error) {
+	var detours []dialer
+	if !onlyThere {
+		detours = p.listDetours(own)
+	}
+	_, port, _ := net.SplitHostPort(addr) // sshd has been asked for this address
+	limited, cancel := context.WithTimeout(ctx, detourLimit)
+	defer cancel()
+	c, err := dialFirst(limited, addr, detours)
+	if err == nil {
+		return c, nil
+	}
+	isClosed := p.isPortClosed(ctx, own, port)
+	if !isClosed && isPortRefused(err) { // the member may have started in between
+		if c, err := dialFirst(limited, addr, detours); err == nil {
+			return c, nil
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case isClosed && isPortRefused(err) && !listensOnlyOnLoopback(own):
+		return nil, err
+	}
+	return nil, &conn.NoRouteError{Host: own.Name, Address: addr, IsClosed: isClosed}
+}
+
+// portCheckLimit and detourLimit together are below the time-out of a survey.
+const portCheckLimit = time.Second
+
+// closedScript prints "closed" if no socket listens (state 0A) on the port $1, which is in hex.
+const closedScript = `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
+awk -v port=":$1$" '$4 == "0A" && $2 ~ port { open = 1 } END { if (NR && !open) print "closed" }'`
+
+// isPortClosed reports whether the host shows that nothing listens on a port. It is false if the host does not tell.
+func (p *Pool) isPortClosed(ctx context.Context, own engine.HostSpec, port string) bool {
+	ctx, cancel := context.WithTimeout(ctx, portCheckLimit)
+	defer cancel()
+	number, err := strconv.Atoi(port)
+	if err != nil {
+		return false
+	}
+	_, host, err := p.openedConnection(ctx, own)
+	if err != nil {
+		return false
+	}
+	said, err := host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", closedScript, "sh", fmt.Sprintf("%04X", number)}})
+	return err == nil && string(said.Stdout) == "closed\n"
+}
+
+// listensOnLoopback reports whether the host's member is set to serve clients on this port of the loopback address.
+func listensOnLoopback(s engine.HostSpec, port string) bool {
+	return slices.ContainsFunc(s.Member.ListenClientURLs, func(text string) bool {
+		u, err := url.Parse(text)
+		return err == nil && u.Port() == port && (isLoopback(u.Hostname()) || net.ParseIP(u.Hostname()).IsUnspecified())
+	})
+}
+
+// listensOnlyOnLoopback reports whether the host's member is set to serve no clients on other machines.
+func listensOnlyOnLoopback(s engine.HostSpec) bool {
+	names := lists.Map(s.Member.ListenClientURLs, locality.HostOf)
+	return len(names) > 0 && lists.Count(names, isLoopback) == len(names)
+}
+
+func isLoopback(name string) bool { return name == "localhost" || net.ParseIP(name).IsLoopback() }

@@ -1,0 +1,91 @@
+package runs
+
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// Most surveys of a run do not wait again for an endpoint that is known to be silent. Its member then counts as not
+// serving, which is the safe side for a start, an addition or a promotion. This file has the decisions for which that
+// is not the safe side.
+
+// modelPolicy is for the surveys that the engine makes before the task.
+func (x *taskRun) modelPolicy() engine.SilencePolicy {
+	if x.rollsBack() {
+		return engine.AwaitSilent
+	}
+	return engine.SkipSilent
+}
+
+// taskPolicy is for the surveys that the task makes itself.
+func (x *taskRun) taskPolicy() engine.SilencePolicy {
+	if x.rollsBack() || x.effect == engine.Destroy {
+		return engine.AwaitSilent
+	}
+	return engine.SkipSilentIfQuorum
+}
+
+// lacksFullSurvey reports whether the verdict needs a survey that has waited for every endpoint, and the last survey has not.
+func (x *taskRun) lacksFullSurvey(v world.Verdict) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.t.Type.Surveyed && x.world.Cluster.Abridged && x.needsFullSurvey(v)
+}
+
+func (x *taskRun) needsFullSurvey(v world.Verdict) bool {
+	stops := v.Stops || v.Interrupts != ""
+	destroys := x.effect == engine.Destroy || x.t.Type.Purpose == engine.RemovesMember
+	needsLostQuorum := slices.ContainsFunc(v.Checks, func(c world.Check) bool { return c.ID == "Q12" })
+	return !v.OK() || stops || destroys || needsLostQuorum
+}
+
+// probesSpareFirst reports whether a start probe on a host without a member precedes the change. That probe stops no
+// member, so the full wait is left to confirmGuard, which follows the probe.
+func (x *taskRun) probesSpareFirst() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.probe.Host != "" && x.world.Cluster.OnHost(x.probe.Host) == nil
+}
+
+// checkReturned refuses to stop a member that the plan removes as failed, and that serves again. After the stop, the
+// guard of the removal could no longer see that. The caller holds mu.
+func (x *taskRun) checkReturned() []world.Check {
+	before := x.plannedOn.OnHost(x.host)
+	hadFailed := before != nil && before.Health != world.Healthy
+	if !hadFailed || x.rollsBack() || !evaluate.HasHealthyVoter(&x.world.Cluster, x.host) {
+		return nil
+	}
+	for _, e := range x.planned {
+		if !isCertainRemoval(e) {
+			continue
+		}
+		args, _ := e.Args.UnmarkDeep()
+		v := e.Definition.Guard(e.Host, args, engine.State{}, x.world)
+		lacksConsent := slices.ContainsFunc(v.Checks, func(c world.Check) bool { return c.ID == "Q7" && !c.Holds })
+		if v.Interrupts == x.host && lacksConsent {
+			return []world.Check{{
+				ID:   "Q7",
+				Text: before.Label() + " serves again, but this run would stop it and remove it as failed",
+				Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + "; to remove the member anyway, start a new run with even_if_healthy",
+			}}
+		}
+	}
+	return nil
+}
+
+func isCertainRemoval(e *Entry) bool {
+	removes := e.Definition != nil && e.Definition.Purpose == engine.RemovesMember
+	runs := e.Needed && !e.Skipped && !e.Perhaps && e.Place == engine.InPhase
+	return removes && runs && e.Args.IsWhollyKnown()
+}
+
+// listSilentHosts returns the hosts of the members for which the plan has waited in vain.
+func (r *runner) listSilentHosts() []string {
+	silent := lists.Filter(r.plannedOn.Members, func(m world.Member) bool { return m.Silent })
+	return lists.Map(silent, func(m world.Member) string { return m.Host })
+}
