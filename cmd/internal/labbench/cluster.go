@@ -50,7 +50,7 @@ func connect(s setup) (_ *cluster, err error) {
 		return nil, err
 	}
 	var initial []string
-	for n := 1; n <= 3; n++ {
+	for n := 1; n <= s.countHosts(); n++ {
 		initial = append(initial, fmt.Sprintf("%s=http://%s:2380", hostName(n), hostAddress(n)))
 		c.hosts[n], err = ssh.Dial("tcp", hostAddress(n)+":22", &ssh.ClientConfig{
 			User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)},
@@ -63,7 +63,7 @@ func connect(s setup) (_ *cluster, err error) {
 			return nil, err
 		}
 	}
-	c.initial = strings.Join(initial, ",")
+	c.initial = strings.Join(initial[:3], ",")
 	return c, nil
 }
 

@@ -118,7 +118,9 @@ func document(all map[string]measured) string {
 	names := map[string][]string{} // of the parts, by when
 	for _, p := range parts {
 		if m, ok := all[p.name]; ok {
-			jobs = append(jobs, m.Jobs...)
+			if p.name != lostPart { // it has its own table
+				jobs = append(jobs, m.Jobs...)
+			}
 			text := m.Date.Format("2 January 2006") + " on " + m.Machine
 			when, names[text] = lists.AppendNew(when, text), append(names[text], p.name)
 		} else {
@@ -137,6 +139,7 @@ func document(all map[string]measured) string {
 		fmt.Fprintf(&b, "\nThese parts have no current figures: %s.\n", strings.Join(unmeasured, ", "))
 	}
 	writeReplacements(&b, jobs)
+	writeLost(&b, all[lostPart].Jobs)
 	writeMemory(&b, jobs)
 	return b.String() + again
 }

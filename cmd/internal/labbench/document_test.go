@@ -33,7 +33,7 @@ func TestRecord(t *testing.T) {
 		"| etcdplay | no | 2 of 2 | 2.0 s | 1.0 s | 1.5 s |",
 		"| script | no | 2 of 3 | 1.5 s | 0.5 s | 0.6 s |",
 		"| script | yes | 1 of 3 | 8.0 s | 7.5 s | 7.5 s |",
-		"no current figures: replace-far, weekly, random,",
+		"no current figures: replace-far, replace-lost, weekly, random,",
 		"| restore | 40 ms, 200 Mbit/s | 5.0 s | | | 40 MB | | 1 |",
 		"| 1 MB | 2 MB | 3 MB |",
 	} {

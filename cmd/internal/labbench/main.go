@@ -44,6 +44,7 @@ type part struct {
 var parts = []part{
 	{"replace", (*cluster).measureReplace},
 	{"replace-far", (*cluster).measureReplaceFar},
+	{lostPart, (*cluster).measureLost},
 	{"weekly", (*cluster).measureWeekly},
 	{"restore", (*cluster).measureRestore},
 	{"random", (*cluster).measureRandom},
@@ -91,7 +92,14 @@ func (s setup) has(part string) bool {
 // rounds is how many are measured, if a job has so many by default.
 func (s setup) rounds(usual int) int { return cmp.Or(s.Rounds, usual) }
 
-// measureInLab boots three hosts, runs this program again in their network, and removes them.
+func (s setup) countHosts() int {
+	if s.has(lostPart) {
+		return spare
+	}
+	return 3
+}
+
+// measureInLab boots the hosts, runs this program again in their network, and removes them.
 func measureInLab(ctx context.Context, s setup) (err error) {
 	if s.Parts == "none" {
 		return s.record("", measured{})
@@ -118,7 +126,7 @@ func measureInLab(ctx context.Context, s setup) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, lab(context.WithoutCancel(ctx), "down", dir)) }()
-	if err := lab(ctx, "up", dir, s.RootFS, s.Etcd, "3"); err != nil {
+	if err := lab(ctx, "up", dir, s.RootFS, s.Etcd, fmt.Sprint(s.countHosts())); err != nil {
 		return err
 	}
 	return lab(ctx, slices.Concat([]string{"exec", dir, self}, os.Args[1:], []string{"-lab", dir, "-etcd", s.Etcd, "-etcdplay", s.Etcdplay})...)

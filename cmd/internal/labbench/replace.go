@@ -42,9 +42,10 @@ func (c *cluster) replaceByTurns(ctx context.Context, s setup, l line, rounds, s
 	return c.runAll(ctx, s, turns{
 		job:    job{Title: "replace a failed member", Line: l, Script: "replace.sh"},
 		Args:   s.args("run", "replace-member", "--yes", "--var", "failed="+hostName(failed)),
-		Rounds: rounds, ScriptRounds: scriptRounds, Before: c.wreck, Watch: c.watchSpare,
+		Rounds: rounds, ScriptRounds: scriptRounds, Before: c.wreck,
+		Watch: func(ctx context.Context, r *round) { c.watchSuccessor(ctx, r, failed) },
 		After: func(ctx context.Context, r *round) (err error) {
-			r.Waited, err = c.waited(r.Seconds)
+			r.Waited, err = c.waited(failed, r.Seconds)
 			return errors.Join(err, c.replaced(ctx))
 		},
 	})
@@ -56,8 +57,8 @@ func (c *cluster) replaceByTurns(ctx context.Context, s setup, l line, rounds, s
 const etcdWait = 7
 
 // waited returns for how many seconds the new member has waited. took is those of the round that is just over.
-func (c *cluster) waited(took float64) (float64, error) {
-	out, err := c.output(failed, fmt.Sprintf("journalctl -q -o cat -u etcd-member --since=-%dms", int(took*1000)), "")
+func (c *cluster) waited(host int, took float64) (float64, error) {
+	out, err := c.output(host, fmt.Sprintf("journalctl -q -o cat -u etcd-member --since=-%dms", int(took*1000)), "")
 	waits := 0.0
 	for line := range strings.Lines(out) {
 		if strings.Contains(line, "failed to publish local member") && (strings.Contains(line, "timed out") || strings.Contains(line, "deadline exceeded")) {
@@ -67,9 +68,9 @@ func (c *cluster) waited(took float64) (float64, error) {
 	return waits, err
 }
 
-// watchSpare measures the time from the removal of the failed member until its successor votes and serves.
+// watchSuccessor measures the time from the removal of the failed member until its successor votes and serves.
 // If ctx ends before it has seen that, the time ends then.
-func (c *cluster) watchSpare(ctx context.Context, r *round) {
+func (c *cluster) watchSuccessor(ctx context.Context, r *round, host int) {
 	var removed time.Time
 	for ; ctx.Err() == nil; rest(ctx, 20*time.Millisecond) {
 		list, err := c.clients[1].MemberList(ctx, clientv3.WithSerializable())
@@ -79,7 +80,7 @@ func (c *cluster) watchSpare(ctx context.Context, r *round) {
 		if removed.IsZero() {
 			removed = time.Now()
 		}
-		if len(list.Members) == 3 && !slices.ContainsFunc(list.Members, (*etcdserverpb.Member).GetIsLearner) && isHealthy(ctx, failed) {
+		if len(list.Members) == 3 && !slices.ContainsFunc(list.Members, (*etcdserverpb.Member).GetIsLearner) && isHealthy(ctx, host) {
 			break
 		}
 	}
@@ -112,7 +113,7 @@ func writeInventory(s setup, file, settings, listen string) error {
 	fmt.Fprintf(&b, "inventory {\n  language = 1\n}\n\nconnection \"ssh\" {\n  user           = \"root\"\n  identity_files = [%q]\n  known_hosts    = %q\n  become         = \"none\"\n}\n\n",
 		filepath.Join(s.Lab, "id"), filepath.Join(s.Lab, "known_hosts"))
 	fmt.Fprintf(&b, "cluster \"demo\" {\n  members = [%q, %q, %q]\n%s}\n", hostName(1), hostName(2), hostName(3), settings)
-	for n := 1; n <= 3; n++ {
+	for n := 1; n <= s.countHosts(); n++ {
 		fmt.Fprintf(&b, "\nhost %q {\n  address = %q\n", hostName(n), hostAddress(n))
 		fmt.Fprintf(&b, `
   member {

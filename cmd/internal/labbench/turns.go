@@ -38,6 +38,8 @@ type turns struct {
 	Rounds       int
 	ScriptRounds int                         // at most Rounds
 	Before       func(context.Context) error // brings about the state
+	// Fault, if not nil, lasts for one round. It begins after the hosts were compared, so it may cut them off.
+	Fault func(context.Context) (undo func() error, err error)
 	// Watch, if not nil, runs beside a round until its context ends. It adds to the round.
 	Watch func(context.Context, *round)
 	After func(context.Context, *round) error // fails if the work was not done; may be nil
@@ -91,6 +93,13 @@ func (t turns) measure(ctx context.Context, c *cluster, s setup, argv []string) 
 	}
 	if err := errors.Join(c.isSame(ctx), s.fresh()); err != nil {
 		return r, err
+	}
+	if t.Fault != nil {
+		undo, faultErr := t.Fault(ctx)
+		if faultErr != nil {
+			return r, faultErr
+		}
+		defer func() { err = errors.Join(err, undo()) }()
 	}
 	// A file, since nobody waits for that: the connections of ssh stay in the background for a moment.
 	log, err := os.Create(filepath.Join(s.Lab, "log"))
