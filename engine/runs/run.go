@@ -36,7 +36,8 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 	r.past.Head.ConfirmsLosses = true
 	if plan != nil {
 		r.past.Head.Losses = plan.Losses
-		r.plannedOn = plan.Cluster
+		r.past.Head.RemovesAsFailed = listRemovedAsFailed(plan)
+		r.silentHosts = listSilentHosts(plan)
 		r.planned = map[string]*Entry{}
 		for i := range plan.Entries {
 			r.planned[plan.Entries[i].Address] = &plan.Entries[i]
@@ -91,6 +92,7 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 	}
 	head.PlanHash, head.Approvals = opts.PlanHash, opts.Approvals
 	head.ConfirmsLosses, head.Losses = true, r.past.Head.Losses
+	head.RemovesAsFailed = r.past.Head.RemovesAsFailed
 	r.journal.Mirror = r.env.Fleet.Mirror
 	if head.Fleet, head.Mirrored = r.env.Fleet.ID, r.env.Fleet.Mirror != nil; head.Mirrored {
 		for i := range head.Inputs {
@@ -161,7 +163,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 func (r *runner) lockCluster(ctx context.Context, stateDir, operation string) (*lease.Lock, error) {
 	machine, _ := os.Hostname() // without it the other fields are enough
 	return lease.Take(ctx, r.env.Lease, lease.Request{
-		Program: r.program, Identity: r.env.Identity, StateDir: stateDir, Stop: r.stop, Silent: r.listSilentHosts(),
+		Program: r.program, Identity: r.env.Identity, StateDir: stateDir, Stop: r.stop, Silent: r.silentHosts,
 		Holder: Holder{RunID: r.env.Identity.ID, Operation: operation, User: r.by, PID: os.Getpid(), Machine: machine, Since: r.env.now()},
 		Say:    func(text string) { r.emit(Event{Kind: Finding, Message: text}) },
 	})

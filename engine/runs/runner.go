@@ -31,7 +31,7 @@ type runner struct {
 	env         Env
 	program     *engine.Program
 	planned     map[string]*Entry // the plan that was shown; nil if none was
-	plannedOn   world.Cluster     // as that plan has found it
+	silentHosts []string          // for which that plan has waited in vain
 	dir         string            // of the run
 	acceptDrift bool
 	aborting    bool

@@ -5,7 +5,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -55,37 +54,53 @@ func (x *taskRun) probesSpareFirst() bool {
 // checkReturned refuses to stop a member that the plan removes as failed, and that serves again. After the stop, the
 // guard of the removal could no longer see that. The caller holds mu.
 func (x *taskRun) checkReturned() []world.Check {
-	before := x.plannedOn.OnHost(x.host)
-	hadFailed := before != nil && before.Health != world.Healthy
-	if !hadFailed || x.rollsBack() || !evaluate.HasHealthyVoter(&x.world.Cluster, x.host) {
+	m := x.world.Cluster.OnHost(x.host)
+	if m == nil || x.rollsBack() || !slices.Contains(x.past.Head.RemovesAsFailed, m.ID) {
 		return nil
 	}
-	for _, e := range x.planned {
-		if !isCertainRemoval(e) {
-			continue
-		}
-		args, _ := e.Args.UnmarkDeep()
-		v := e.Definition.Guard(e.Host, args, engine.State{}, x.world)
-		lacksConsent := slices.ContainsFunc(v.Checks, func(c world.Check) bool { return c.ID == "Q7" && !c.Holds })
-		if v.Interrupts == x.host && lacksConsent {
-			return []world.Check{{
-				ID:   "Q7",
-				Text: before.Label() + " serves again, but this run would stop it and remove it as failed",
-				Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + "; to remove the member anyway, start a new run with even_if_healthy",
-			}}
-		}
+	var state string
+	switch {
+	case m.Health == world.Healthy:
+		state = " serves again"
+	case m.Hidden:
+		state = " may serve (" + m.Why + ")"
+	default:
+		return nil
 	}
-	return nil
+	return []world.Check{{
+		ID:   "Q7",
+		Text: m.Label() + state + ", but this run would stop it and remove it as failed",
+		Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + "; to remove the member anyway, start a new run with even_if_healthy",
+	}}
 }
 
-func isCertainRemoval(e *Entry) bool {
+// listRemovedAsFailed returns the IDs of the members that the plan may remove only because they do not serve.
+func listRemovedAsFailed(plan *Plan) (ids []string) {
+	recovered := (&world.World{Cluster: plan.Cluster}).Clone()
+	for i := range recovered.Cluster.Members {
+		recovered.Cluster.Members[i].Health = world.Healthy
+	}
+	for _, e := range lists.Filter(plan.Entries, isCertainRemoval) {
+		args, _ := e.Args.UnmarkDeep()
+		v := e.Definition.Guard(e.Host, args, engine.State{}, recovered)
+		lacksConsent := slices.ContainsFunc(v.Checks, func(c world.Check) bool { return c.ID == "Q7" && !c.Holds })
+		m := plan.Cluster.OnHost(v.Interrupts)
+		hasFailed := m != nil && m.Name != "" && m.Health != world.Healthy
+		if hasFailed && lacksConsent {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+func isCertainRemoval(e Entry) bool {
 	removes := e.Definition != nil && e.Definition.Purpose == engine.RemovesMember
 	runs := e.Needed && !e.Skipped && !e.Perhaps && e.Place == engine.InPhase
 	return removes && runs && e.Args.IsWhollyKnown()
 }
 
 // listSilentHosts returns the hosts of the members for which the plan has waited in vain.
-func (r *runner) listSilentHosts() []string {
-	silent := lists.Filter(r.plannedOn.Members, func(m world.Member) bool { return m.Silent })
+func listSilentHosts(plan *Plan) []string {
+	silent := lists.Filter(plan.Cluster.Members, func(m world.Member) bool { return m.Silent })
 	return lists.Map(silent, func(m world.Member) string { return m.Host })
 }

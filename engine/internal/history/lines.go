@@ -37,6 +37,8 @@ type runLine struct {
 	// ConfirmsLosses is false in the runs of releases that knew no engine.Loss. Losses are those of the plan.
 	ConfirmsLosses bool          `json:"confirms_losses,omitempty"`
 	Losses         []engine.Loss `json:"losses,omitempty"`
+	// RemovesAsFailed has the IDs of the members that the plan may remove only because they did not serve.
+	RemovesAsFailed []string `json:"removes_as_failed,omitempty"`
 }
 
 type playbookLine struct {

@@ -91,6 +91,14 @@ func TestSilentMemberReturns(t *testing.T) {
 		if end.Err == nil || !strings.Contains(end.Err.Error(), "Q7") {
 			t.Errorf("%s: got %v, want a refusal by Q7", c.name, end.Err)
 		}
+		record, err := runs.OpenRun(env.StateDir, end.RunID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		end = runs.Resume(t.Context(), b.Program, env, record, runs.ResumeOptions{StateDir: env.StateDir})
+		if end.Err == nil || !strings.Contains(end.Err.Error(), "Q7") {
+			t.Errorf("%s, resumed: got %v, want a refusal by Q7", c.name, end.Err)
+		}
 		now := env.Survey(t.Context(), runs.ReadOnlyLook(b.Program, env), b.Program.Cluster.Endpoints)
 		if m := now.Member(plan.Cluster.OnHost("demo-etcd-2").ID); m == nil || m.Health != world.Healthy {
 			t.Fatalf("%s: got %+v, want the member to serve", c.name, m)
