@@ -23,6 +23,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/silence"
+	"github.com/etcdplay/etcdplay/tasks/internal/startlimit"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
@@ -66,6 +67,8 @@ type forceState struct {
 	Others     []string          `json:"others"`    // IDs of the other members, if it runs and is not the only one
 	Held       map[string]string `json:"held"`      // for each host on which etcd may run or start, the reason
 	Answering  []string          `json:"answering"` // hosts on whose peer port something listens
+
+	limit time.Duration // TimeoutStartSec; zero if there is none
 }
 
 func observeForce(ctx context.Context, l engine.Look, a forceArgs) (s forceState, err error) {
@@ -75,6 +78,7 @@ func observeForce(ctx context.Context, l engine.Look, a forceArgs) (s forceState
 	var u conn.Unit
 	s.Force, u = readForceSetting(ctx, l.Host, a.Unit)
 	s.Looked, s.Active, s.Invocation = true, u.ActiveState, u.InvocationID
+	s.limit = u.TimeoutStart
 	if s.Active == "active" {
 		if err := s.readMembers(ctx, l, a); err != nil || s.Alone {
 			return s, err
@@ -125,6 +129,9 @@ func planForce(p engine.Planning, a forceArgs, s forceState) (engine.Planned, fo
 	if !p.Observed {
 		planned.Unknown = append(planned.Unknown, "member_id", "cluster_id", "index")
 	}
+	if s.limit > 0 || !p.Observed {
+		planned.Details = append(planned.Details, startlimit.Describe(s.limit))
+	}
 	name := p.Host
 	var gone []string
 	for _, m := range p.World.Cluster.Members {
@@ -139,7 +146,7 @@ func planForce(p engine.Planning, a forceArgs, s forceState) (engine.Planned, fo
 		return planned, r
 	}
 	planned.Summary = fmt.Sprintf("%s becomes the only member; members %d -> 1, quorum -> 1", name, len(gone)+1)
-	planned.Details = []engine.Detail{{Name: "removed", Value: strings.Join(gone, ", ")}}
+	planned.Details = append(planned.Details, engine.Detail{Name: "removed", Value: strings.Join(gone, ", ")})
 	return planned, r
 }
 
@@ -223,7 +230,8 @@ func applyForce(ctx context.Context, h engine.Hands, a forceArgs, s forceState) 
 	defer silence.NoteStart(h.Look)
 	h.Say("waiting until %s has formed the new cluster", a.Unit)
 	begun := time.Now()
-	if err := h.Host.Units().Start(ctx, a.Unit, true); err != nil {
+	start := startlimit.Start{Hands: h, Unit: a.Unit, Limit: s.limit}
+	if _, err := start.Await(ctx, func() error { return h.Host.Units().Start(ctx, a.Unit, true) }); err != nil {
 		return r, errors.Join(err, lastJournalLines(ctx, h.Host, a.Unit, begun))
 	}
 	u, err := h.Host.Unit(ctx, a.Unit)

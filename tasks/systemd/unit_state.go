@@ -3,7 +3,6 @@ package systemd
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/startlimit"
 )
 
 type unitState struct {
@@ -125,7 +125,7 @@ func stateOf(u conn.Unit) unitState {
 		Active: u.ActiveState, Sub: u.SubState, Invocation: u.InvocationID, PID: u.MainPID, NeedReload: u.NeedDaemonReload, Held: u.Held,
 		Result: u.Result, Disabled: u.UnitFileState == "disabled",
 		Notifies: u.Type == "notify" || u.Type == "notify-reload",
-		limit:    u.TimeoutStart, isLifted: slices.Contains(u.DropInPaths, startLimitPath(u.Name)), isUnloaded: u.Type == "",
+		limit:    u.TimeoutStart, isLifted: startlimit.IsLifted(u), isUnloaded: u.Type == "",
 	}
 }
 
