@@ -114,7 +114,7 @@ var layers = []layer{
 	{path: "tasks/internal/progress", ours: []string{"engine", "engine/size", "tasks/internal"}},
 	{path: "tasks/internal/quorum", ours: []string{"engine/world"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
-	{path: "tasks/internal/route", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "tasks/internal"}},
+	{path: "tasks/internal/route", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/lineage", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
 	{path: "tasks/internal/datatrial", ours: []string{"engine", "engine/conn", "engine/size", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}},
 	{path: "tasks/internal/datamove", ours: append([]string{"tasks/configure", "tasks/etcdunit"}, tasksMay...)},

@@ -289,13 +289,14 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 		q.Help = "start a voter that is down first, or remove that voter instead"
 	}
 	v.Checks = append(v.Checks, q)
-	if m.Health == Healthy {
+	if m.Health == Healthy || m.Hidden {
 		v.Interrupts = m.Host
+	}
+	if m.Health == Healthy {
 		v.Checks = append(v.Checks, checkHealthyRemoval(*m, left, serving, consent)...)
 		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
 	}
 	if m.Hidden {
-		v.Interrupts = m.Host
 		v.Checks = append(v.Checks, checkHiddenRemoval(*m, consent))
 	}
 	v.Checks = append(v.Checks, c.checkLeader(*m)...)

@@ -173,6 +173,17 @@ func OrderEndpoints(l engine.Look, via string, endpoints []string) []string {
 	})
 }
 
+// OmitURLs leaves out the client and peer URLs of hosts with a silent endpoint, for a caller that can do without them.
+func OmitURLs(l engine.Look, urls []string) []string {
+	if l.Silence == engine.AwaitSilent {
+		return urls
+	}
+	return lists.Filter(urls, func(u string) bool {
+		host := findHost(l.Cluster, u)
+		return host == "" || !tableOf(l).hasHost(host)
+	})
+}
+
 func moveToEnd(all []string, isLast func(string) bool) []string {
 	last := lists.Filter(all, isLast)
 	return slices.Concat(lists.Without(all, last...), last)

@@ -113,3 +113,14 @@ func TestOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestOmitURLs(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *machine) {
+		m.look.Silence = engine.SkipSilentIfQuorum
+		m.survey(t, m.look.Silence, true)
+		urls := []string{"http://127.0.0.3:2379", endpoint, "http://127.0.0.2:2380"}
+		if got := OmitURLs(m.look, urls); !slices.Equal(got, urls[:1]) {
+			t.Errorf("got %v, want %v", got, urls[:1])
+		}
+	})
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -91,6 +92,7 @@ func (x *certificateChecker) isAutomatic(ctx context.Context, role string) bool 
 	if role == pki.Peer {
 		urls = slices.Concat(slices.Collect(maps.Values(x.Cluster.PeerURLs))...)
 	}
+	urls = silence.OmitURLs(x.Look, urls)
 	return slices.ContainsFunc(pki.Caller{Dial: x.Host.Dial}.Shake(ctx, urls...), func(a pki.Answer) bool { return a.Shown != nil && pki.IsAutomatic(a.Shown[0]) })
 }
 
@@ -192,7 +194,8 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 		AnyIssuer: names == nil && x.Cluster.TLS == (engine.TLS{}), // the member is getting TLS, and this program does not use it yet
 	}}})
 	if !slices.Contains(x.Cluster.Members, x.Host.Name()) {
-		for _, name := range pki.Uncovered(side.Cert.Chain[0], pki.Caller{Dial: x.Host.Dial}.FindSharedNames(ctx, x.Cluster.Endpoints)) {
+		endpoints := silence.OmitURLs(x.Look, x.Cluster.Endpoints)
+		for _, name := range pki.Uncovered(side.Cert.Chain[0], pki.Caller{Dial: x.Host.Dial}.FindSharedNames(ctx, endpoints)) {
 			x.found.addWarning("%s lacks %s, which all members have; clients that use this name refuse it", side.Cert.Path, name)
 		}
 	}
