@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -64,7 +65,7 @@ func (s *staging) addSharedNames(ctx context.Context, l engine.Look, o *order) {
 	peers := lists.FlatMap(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })
 	for i, urls := range [][]string{l.Cluster.Endpoints, peers} {
 		if o.has([]string{pki.Server, pki.Peer}[i]) {
-			o.shared = append(o.shared, pki.Caller{Dial: l.Dial}.FindSharedNames(ctx, urls)...)
+			o.shared = append(o.shared, pki.Caller{Dial: l.Dial}.FindSharedNames(ctx, silence.OmitURLs(l, urls))...)
 		}
 	}
 	if _, signs := s.source.(signer); signs {

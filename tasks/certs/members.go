@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
 
 func membersType() *engine.Type {
@@ -69,7 +70,7 @@ func readMember(ctx context.Context, l engine.Look, host string) (m member) {
 	defer cancel()
 	m = member{host: host, accepts: map[string]pki.Subjects{}}
 	l.Cluster = l.Cluster.On(host)
-	if l.Host, m.err = l.At(ctx, host); m.err != nil {
+	if l.Host, m.err = silence.Reach(ctx, l, host); m.err != nil {
 		return m
 	}
 	if m.layout, m.err = readLayout(ctx, l); m.err != nil {

@@ -9,6 +9,7 @@ package silence
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -197,7 +198,11 @@ func Reach(ctx context.Context, l engine.Look, host string) (conn.Reader, error)
 	if l.Silence == engine.AwaitSilent || !tableOf(l).hasHost(host) {
 		return l.At(ctx, host)
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefLogin)
+	brief, cancel := context.WithTimeout(ctx, briefLogin)
 	defer cancel()
-	return l.At(ctx, host)
+	r, err := l.At(brief, host)
+	if err != nil && brief.Err() != nil && ctx.Err() == nil {
+		return nil, fmt.Errorf("%w: neither etcd nor sshd answers on %s", conn.ErrUnreachable, host)
+	}
+	return r, err
 }
