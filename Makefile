@@ -15,7 +15,7 @@ export CGO_ENABLED ?= 0
 # The same for the program and for tests, so that what both need is compiled once.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 
-.PHONY: build dist demo quick test test-all explore mutants drill reversible check lint races-engine races-compiled races-tasks kills-engine build-macos fuzz vuln \
+.PHONY: build dist demo quick test test-all test-status explore mutants drill reversible check lint races-engine races-compiled races-tasks kills-engine build-macos fuzz vuln \
 	bench bench-fleet bench-lab etcds $(LAB)/rootfs/.complete lab lab-down clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
@@ -31,12 +31,12 @@ demo: ## replace a failed member of a genuine cluster, on this machine
 	bin/etcdplay demo
 
 # Compiler and linters are faster with fewer garbage collections.
-build demo quick test test-all explore lint races-engine races-compiled kills-engine: export GOGC := 400
+build demo quick test test-all test-status explore lint races-engine races-compiled kills-engine: export GOGC := 400
 
-quick test test-all explore: ## unit tests; those and a dozen scenarios; the fixed list, or its PART=3/8; new cases for MINUTES
+quick test test-all test-status explore: ## unit tests; those and a dozen scenarios; the fixed list; its recorded results; new cases
 	@$(GO) build -buildvcs=false -o .cache/suite ./cmd/internal/suite
 	@exec .cache/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' -part '$(PART)' \
-		$(if $(JOBS),-jobs $(JOBS)) $(if $(MINUTES),-for $(MINUTES)m) $@
+		-from '$(subst ','\'',$(value FROM))' -since '$(SINCE)' $(if $(JOBS),-jobs $(JOBS)) $(if $(MINUTES),-for '$(MINUTES)') $@
 
 mutants drill reversible races-tasks kills-engine bench bench-fleet: export ETCDPLAY_SLOW := 1
 

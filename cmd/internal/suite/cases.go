@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,59 +19,94 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
-	"github.com/etcdplay/etcdplay/engine/lists"
 )
+
+// schedule is what a run with MINUTES adds. It is zero for other runs.
+type schedule struct {
+	lastStart time.Time
+	save      func(result) error
+}
+
+func (d schedule) isOver() bool { return !d.lastStart.IsZero() && time.Now().After(d.lastStart) }
 
 // runCases runs each case as a process, several at a time, until ctx ends. A case has no outcome if it lacks a
 // tool, or if it was stopped.
-func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result {
-	var results []*result
+func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase], due schedule) []result {
+	var results []result
+	var collecting sync.Mutex
+	collect := func(r result) {
+		collecting.Lock()
+		defer collecting.Unlock()
+		results = append(results, r)
+		s.reportResult(r, due)
+	}
 	var running sync.WaitGroup
 	var computing sync.Mutex // one case at a time runs beside the others
 	jobs := semaphore.NewWeighted(int64(s.jobs))
 	for c := range cases {
-		r := &result{testCase: c}
-		if s.lacksTool(c) {
-			results = append(results, r)
+		if !s.isPrepared(ctx, c) && c.group != unitTests { // which start few clusters, and each need a build
+			running.Wait()
+		}
+		if due.isOver() || ctx.Err() != nil {
+			break
+		}
+		if err := s.prepare(ctx, []testCase{c}); err != nil && ctx.Err() == nil {
+			collect(result{testCase: c, Outcome: failed, Output: fmt.Sprintln(err), Repeat: s.formatRepeat(c)})
 			continue
 		}
-		weight := int64(min(max(c.weight, 1), s.jobs))
+		if s.lacksTool(c) {
+			collect(result{testCase: c})
+			continue
+		}
+		weight := int64(s.countJobs(c))
 		if c.weight == beside {
 			weight = 0
 		}
 		if jobs.Acquire(ctx, weight) != nil {
 			break
 		}
-		results = append(results, r)
 		running.Go(func() {
 			defer jobs.Release(weight)
 			if c.weight == beside {
 				computing.Lock()
 				defer computing.Unlock()
 			}
-			ended := s.runCase(ctx, c)
-			if ended.Outcome == noSetUp && ctx.Err() == nil {
-				s.printResult(ended)
-				ended = s.runCase(ctx, c)
-				ended.IsSecondTry = true
+			if !due.isOver() {
+				collect(s.runWithRetry(ctx, c))
 			}
-			if ctx.Err() != nil {
-				r.Took, r.Repeat = ended.Took, ended.Repeat
-				return
-			}
-			*r = ended
-			s.printResult(ended)
 		})
 	}
 	running.Wait()
-	return lists.Map(results, func(r *result) result { return *r })
+	return results
 }
 
-func (s *suite) lacksTool(c testCase) bool {
-	return slices.ContainsFunc(c.listTools(), func(tool string) bool {
-		_, isMissing := s.missing.Load(tool)
-		return isMissing
-	})
+func (s *suite) countJobs(c testCase) int { return min(max(c.weight, 1), s.jobs) }
+
+// reportResult saves and prints the result of a case that has ended.
+func (s *suite) reportResult(r result, due schedule) {
+	if r.Outcome == "" {
+		return
+	}
+	if due.save != nil {
+		if err := due.save(r); err != nil {
+			fmt.Fprintf(s.out, "The next result is not recorded: %v\n", err)
+		}
+	}
+	s.printResult(r)
+}
+
+// runWithRetry repeats a case whose set-up has failed, once.
+func (s *suite) runWithRetry(ctx context.Context, c testCase) result {
+	r := s.runCase(ctx, c)
+	if r.Outcome == noSetUp && ctx.Err() == nil {
+		s.printResult(r)
+		r = s.runCase(ctx, c)
+		r.IsSecondTry = true
+	}
+	if ctx.Err() != nil {
+		return result{testCase: c, Took: r.Took, Repeat: r.Repeat}
+	}
+	return r
 }
 
 func (s *suite) runCase(ctx context.Context, c testCase) result {

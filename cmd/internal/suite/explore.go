@@ -22,11 +22,12 @@ func (s *suite) explore(ctx context.Context, cases []testCase) ([]result, error)
 	if len(pool) == 0 {
 		return nil, errors.New("ONLY: these subjects have nothing to explore; make test-all runs all their cases")
 	}
+	s.duration = cmp.Or(s.duration, usualDuration)
 	seed := cmp.Or(s.givenSeed, fmt.Sprint(rand.N(1_000_000)))
 	fmt.Fprintf(s.out, "\nExploring for %v, with seed %s.\n", s.duration, seed)
 	ctx, cancel := context.WithTimeout(ctx, s.duration)
 	defer cancel()
-	return s.runCases(ctx, drawRounds(seed, pool)), nil
+	return s.runCases(ctx, drawRounds(seed, pool), schedule{}), nil
 }
 
 // listExplorable returns the selected cases that can show something that the fixed list cannot: those that

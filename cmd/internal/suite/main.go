@@ -1,9 +1,10 @@
-// Command suite is make quick, make test, make test-all and make explore. It knows which tests belong to which
+// Command suite is make quick, make test, make test-all, make test-status and make explore. It knows which tests belong to which
 // subject and what tools they need, and nothing of what they test.
 //
 // The unit tests are those that a plain go test runs. Each test or subtest that it skips is a case, so a new one
 // cannot be forgotten. make test runs a few named cases, make test-all a fixed list with fixed seeds, and only
-// make explore draws cases and seeds. Begin reading with suite.run and subjects.go.
+// make explore draws cases and seeds. With MINUTES, make test-all keeps a record of its results.
+// Begin reading with suite.run and subjects.go.
 package main
 
 import (
@@ -18,7 +19,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"sync"
 	"syscall"
 	"time"
 
@@ -27,25 +27,30 @@ import (
 
 // The tiers, by their targets in the Makefile.
 const (
-	quick   = "quick"
-	test    = "test"
-	testAll = "test-all"
-	explore = "explore"
+	quick      = "quick"
+	test       = "test"
+	testAll    = "test-all"
+	testStatus = "test-status"
+	explore    = "explore"
 )
+
+// usualDuration is how long make explore runs without MINUTES.
+const usualDuration = 30 * time.Minute
 
 type suite struct {
 	selection
-	tier        string
-	part        part
-	givenSeed   string        // replaces fixedSeed, or the seed that make explore would draw
-	duration    time.Duration // of make explore
-	overrides   []string      // variables of the environment that change what a case does
-	jobs        int
-	root, cache string
-	programs    string    // the folder of those that the tests share
-	digest      string    // of the source of those programs
-	missing     sync.Map  // the tools that could not be made
-	out         io.Writer // safe for concurrent use
+	tier              string
+	part              part
+	givenSeed         string        // replaces fixedSeed, or the seed that make explore would draw
+	duration          time.Duration // what MINUTES says
+	only, since, from string        // what ONLY, SINCE and FROM say
+	overrides         []string      // variables of the environment that change what a case does
+	jobs              int
+	root, cache       string
+	programs          string           // the folder of those that the tests share
+	digest            string           // of the source of those programs
+	prepared          map[string]error // by tool, program and package: how making it has ended
+	out               io.Writer        // safe for concurrent use
 }
 
 func main() {
@@ -56,7 +61,15 @@ func main() {
 		s.part, err = parsePart(text)
 		return err
 	})
-	flag.DurationVar(&s.duration, "for", 30*time.Minute, "how long to explore")
+	flag.Func("for", "minutes in which cases are started", func(text string) (err error) {
+		s.duration, err = time.ParseDuration(text + "m")
+		if err != nil || s.duration <= 0 {
+			return errors.New("MINUTES must be a number above 0")
+		}
+		return nil
+	})
+	flag.StringVar(&s.since, "since", "", "the oldest commit whose results count")
+	flag.StringVar(&s.from, "from", "", "the case at which another machine has stopped")
 	// Most cases wait for etcd. With more at once, its timers suffer.
 	flag.IntVar(&s.jobs, "jobs", 2*runtime.NumCPU(), "cases at a time")
 	flag.Parse()
@@ -74,14 +87,19 @@ func main() {
 
 func (s *suite) open(root, only string) (err error) {
 	byDefault, ok := map[string]selection{
-		quick:   {subjects: []string{units}},
-		test:    {subjects: []string{units}, names: usual},
-		testAll: {subjects: listFixedSubjects()},
-		explore: {subjects: explored},
+		quick:      {subjects: []string{units}},
+		test:       {subjects: []string{units}, names: usual},
+		testAll:    {subjects: listFixedSubjects()},
+		testStatus: {subjects: listFixedSubjects()},
+		explore:    {subjects: explored},
 	}[s.tier]
-	if !ok || s.jobs < 1 || (s.tier == explore && s.duration <= 0) {
-		return errors.New("usage: make quick|test|test-all|explore [ONLY=…] [PART=3/8] [SEED=…] [JOBS=1 or more] [MINUTES=more than 0]")
+	if !ok || s.jobs < 1 {
+		return errors.New("usage: make quick|test|test-all|test-status|explore [ONLY=…] [PART=3/8] [SEED=…] [JOBS=1 or more] [MINUTES=…] [SINCE=COMMIT] [FROM=CASE]")
 	}
+	if s.tier == testAll && s.duration == 0 && s.since+s.from != "" {
+		return errors.New("SINCE and FROM need the record of results, which make test-all uses only with MINUTES")
+	}
+	s.only, s.prepared = only, map[string]error{}
 	if s.selection, err = parseSelection(only); err != nil {
 		return err
 	}
@@ -94,13 +112,18 @@ func (s *suite) open(root, only string) (err error) {
 			s.overrides = append(s.overrides, name+"="+value)
 		}
 	}
-	if s.root, err = filepath.Abs(root); err != nil {
-		return err
-	}
 	if s.cache, err = os.UserCacheDir(); err != nil {
 		return err
 	}
 	s.cache = filepath.Join(s.cache, "etcdplay-tests")
+	return s.moveTo(root)
+}
+
+// moveTo sets the source that is tested.
+func (s *suite) moveTo(root string) (err error) {
+	if s.root, err = filepath.Abs(root); err != nil {
+		return err
+	}
 	s.digest, err = readDigest(os.DirFS(s.root))
 	s.programs = filepath.Join(s.cache, "programs", s.digest)
 	return err
@@ -109,6 +132,16 @@ func (s *suite) open(root, only string) (err error) {
 func (s *suite) run(ctx context.Context) error {
 	begun := time.Now()
 	removeOld(filepath.Dir(s.programs), 24*time.Hour)
+	removeOld(filepath.Join(s.cache, "names"), 30*24*time.Hour)
+	if err := s.resolveSince(ctx); err != nil {
+		return err
+	}
+	switch {
+	case s.tier == testStatus:
+		return s.printStatus(ctx)
+	case s.tier == testAll && s.duration > 0:
+		return s.runTimed(ctx, begun)
+	}
 	if err := s.buildProgram("plain"); err != nil {
 		return err
 	}
@@ -128,6 +161,14 @@ func (s *suite) run(ctx context.Context) error {
 		return err
 	}
 	s.printReport(results, time.Since(begun))
+	if len(results) == 0 && ctx.Err() == nil {
+		return errors.New("ONLY names no test")
+	}
+	return s.judgeResults(ctx, results)
+}
+
+// judgeResults returns why the command fails.
+func (s *suite) judgeResults(ctx context.Context, results []result) error {
 	switch {
 	case ctx.Err() != nil:
 		return errors.New("interrupted")
@@ -137,8 +178,6 @@ func (s *suite) run(ctx context.Context) error {
 		return errors.New("the set-up of some cases has failed twice, so they have tested nothing")
 	case count(results, "") > 0 && s.tier != explore:
 		return errors.New("some cases were not run, since a tool could not be made: see above")
-	case len(results) == 0:
-		return errors.New("ONLY names no test")
 	}
 	return nil
 }
@@ -158,7 +197,7 @@ func (s *suite) runListed(ctx context.Context, cases []testCase, results []resul
 	if err := s.prepare(ctx, cases); err != nil {
 		return nil, err
 	}
-	return append(results, s.runCases(ctx, slices.Values(cases))...), nil
+	return append(results, s.runCases(ctx, slices.Values(cases), schedule{})...), nil
 }
 
 // chooseCases returns those that are to run. What ONLY names has to exist, among them or the unit tests.

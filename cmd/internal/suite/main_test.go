@@ -64,7 +64,7 @@ func newToy(t *testing.T) string {
 	t.Setenv("TOY", dir)
 	must(t, os.CopyFS(dir, fstest.MapFS{
 		"m/go.mod": {Data: []byte("module toy\ngo 1.26\n")}, "m/toy/toy_test.go": {Data: []byte(toyTests)},
-		"m/testdata/tools.sh": {Data: []byte("#!/bin/sh\n"), Mode: 0o755}, "programs/p/plain/etcdplay": {},
+		"m/testdata/tools.sh":   {Data: []byte("#!/bin/sh\n"), Mode: 0o755},
 		"m/other/other_test.go": {Data: []byte("package other")},
 	}))
 	return dir
@@ -72,7 +72,9 @@ func newToy(t *testing.T) string {
 
 func openToy(t *testing.T, s *suite, dir, only string) {
 	must(t, s.open(filepath.Join(dir, "m"), only))
-	s.cache, s.programs = dir, filepath.Join(dir, "programs", "p")
+	s.cache = dir
+	must(t, s.moveTo(s.root))
+	must(t, os.MkdirAll(filepath.Join(s.programs, "plain", "etcdplay"), 0o755)) // so that none is built
 }
 
 func TestExploreStopsAndReports(t *testing.T) {

@@ -40,6 +40,8 @@ func judgeOutput(test, out string) outcome {
 	switch {
 	case len(readAttributes(out, rig.MissedKey)) > 0:
 		return missed
+	case test != "" && hasOnlySkips(test, out):
+		return skipped
 	case test == "" || strings.Contains(out, "--- PASS: "+test+" ("):
 		return passed
 	case strings.Contains(out, "--- SKIP: "):
@@ -48,7 +50,20 @@ func judgeOutput(test, out string) outcome {
 	return failed
 }
 
+// hasOnlySkips reports whether a test has subtests, and none of them ran. go test reports their parents as passed.
+func hasOnlySkips(test, out string) bool {
+	ended := lists.Filter(endings.FindAllStringSubmatch(out, -1), func(m []string) bool { return hasPrefix(m[2], test) })
+	for _, m := range ended {
+		isParent := slices.ContainsFunc(ended, func(other []string) bool { return strings.HasPrefix(other[2], m[2]+"/") })
+		if m[1] == "PASS" && !isParent {
+			return false
+		}
+	}
+	return len(ended) > 0
+}
+
 var (
+	endings    = regexp.MustCompile(`(?m)^\s*--- (PASS|SKIP): (\S+) \(`)
 	attributes = regexp.MustCompile(`(?m)^=== ATTR +(\S+) (\S+) (.*)$`)
 	failures   = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+) \(`)
 	crashes    = regexp.MustCompile(`DATA RACE|(?m:^(panic|fatal error): )`)

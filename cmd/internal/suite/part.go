@@ -20,6 +20,13 @@ func parsePart(text string) (p part, err error) {
 	return p, nil
 }
 
+func (p part) String() string {
+	if p.of == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d/%d", p.number, p.of)
+}
+
 // has reports whether a case belongs to the part. Only its name decides, so a new case moves no other.
 func (p part) has(c testCase) bool {
 	return p.of == 0 || sample.Hash(c.name())%p.of == p.number-1

@@ -4,18 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // command returns one that runs in the project's folder, and ends with its children at an interruption.
@@ -36,39 +36,78 @@ func (s *suite) runCommand(ctx context.Context, name string, args ...string) err
 	return nil
 }
 
-// prepare makes the tools, programs and test binaries of the cases. That is done before the first cluster starts,
-// since etcd's timers suffer beside a compiler.
-func (s *suite) prepare(ctx context.Context, cases []testCase) error {
-	var tools, dirs []string
-	kills := false
-	for _, c := range cases {
-		tools = append(tools, c.listTools()...)
-		if c.dir != "" {
-			dirs = append(dirs, c.dir)
-		}
-		kills = kills || slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs", "bare-hosts"}, c.subject)
-		kills = kills || c.test == "TestLabLifeFromBareHosts"
+// listNeeds returns how to make the tools, the program and the test binary of a case, by their keys in suite.prepared.
+func (s *suite) listNeeds(ctx context.Context, c testCase) map[string]func() error {
+	needs := map[string]func() error{}
+	for _, tool := range c.listTools() {
+		needs[toolKey+tool] = func() error { return s.runCommand(ctx, "testdata/tools.sh", tool) }
 	}
+	if c.kills() {
+		needs["faultinject"] = func() error { return s.buildProgram("faultinject") }
+	}
+	if c.dir != "" {
+		needs["package "+c.dir] = func() error {
+			return s.runCommand(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", s.findBinary(c.dir), "./"+c.dir)
+		}
+	}
+	return needs
+}
+
+// toolKey sorts first, because tools take longest.
+const toolKey = "a tool: "
+
+// kills reports whether the case needs the program that can be killed at chosen points.
+func (c testCase) kills() bool {
+	byPackage := slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir))
+	bySubject := slices.Contains([]string{"kubeadm", "containers", "proofs", "bare-hosts"}, c.subject)
+	return byPackage || bySubject || c.test == "TestLabLifeFromBareHosts"
+}
+
+func (s *suite) isPrepared(ctx context.Context, c testCase) bool {
+	for key := range s.listNeeds(ctx, c) {
+		if _, isTried := s.prepared[key]; !isTried {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *suite) lacksTool(c testCase) bool {
+	return slices.ContainsFunc(c.listTools(), func(tool string) bool { return s.prepared[toolKey+tool] != nil })
+}
+
+// prepare makes what the cases need, each thing once. No cluster should run meanwhile, since etcd's timers suffer
+// beside a compiler. A tool that cannot be made is no error: see lacksTool.
+func (s *suite) prepare(ctx context.Context, cases []testCase) error {
+	needs := map[string]func() error{}
+	for _, c := range cases {
+		maps.Copy(needs, s.listNeeds(ctx, c))
+	}
+	keys := slices.Sorted(maps.Keys(needs))
+	errs := make([]error, len(keys))
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())
-	for _, tool := range lists.Union(tools) {
+	for i, key := range keys {
+		var isTried bool
+		if errs[i], isTried = s.prepared[key]; isTried {
+			continue
+		}
 		work.Go(func() error {
-			if err := s.runCommand(ctx, "testdata/tools.sh", tool); err != nil {
-				s.missing.Store(tool, true)
-				fmt.Fprintln(s.out, err)
+			errs[i] = needs[key]()
+			if errs[i] != nil {
+				fmt.Fprintln(s.out, errs[i])
 			}
 			return nil
 		})
 	}
-	if kills {
-		work.Go(func() error { return s.buildProgram("faultinject") })
+	failure := errors.Join(work.Wait(), ctx.Err())
+	for i, key := range keys {
+		s.prepared[key] = errs[i]
+		if !strings.HasPrefix(key, toolKey) {
+			failure = errors.Join(failure, errs[i])
+		}
 	}
-	for _, dir := range lists.Union(dirs) {
-		work.Go(func() error {
-			return s.runCommand(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", s.findBinary(dir), "./"+dir)
-		})
-	}
-	return errors.Join(work.Wait(), ctx.Err())
+	return failure
 }
 
 func (s *suite) findBinary(dir string) string {

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -41,6 +39,19 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 	if err != nil || len(dirs) == 0 {
 		return nil, nil, err
 	}
+	results, skipped, err := s.runPackages(ctx, dirs)
+	if err == nil {
+		cases, err = s.listCases(skipped)
+	}
+	return results, cases, err
+}
+
+// runPackages runs the unit tests of packages from listPackages. It returns what was skipped in each directory.
+func (s *suite) runPackages(ctx context.Context, dirs map[string]string) (results []result, skipped map[string]skips, err error) {
+	skipped, files := map[string]skips{}, map[string]string{}
+	for _, dir := range dirs {
+		skipped[dir], files[dir] = skips{}, s.findSkipsFile(dir) // before anybody edits the tests
+	}
 	// Many packages wait more than they compute.
 	args := slices.Concat([]string{"test", "-json", "-vet=off", fmt.Sprint("-p=", s.jobs)}, slices.Sorted(maps.Keys(dirs)))
 	cmd := s.command(ctx, "go", args...)
@@ -53,7 +64,7 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 	if err := cmd.Start(); err != nil {
 		return nil, nil, err
 	}
-	printed, skipped := map[string]map[string][]string{}, map[string][]string{} // by package, and by test
+	printed := map[string]map[string][]string{} // by package, and by test
 	noCase := map[string]bool{}
 	for events := json.NewDecoder(pipe); events.More(); {
 		var e event
@@ -73,9 +84,10 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 			noCase[c.name()] = e.Key == "no-case"
 		case "skip":
 			delete(printed[c.dir], e.Test)
-			skipped[c.dir] = append(skipped[c.dir], e.Test)
+			skipped[c.dir][e.Test] = e.Test != "" && !noCase[c.name()]
 		case "pass":
 			if delete(printed[c.dir], e.Test); e.Test == "" {
+				skipped[c.dir].keep(files[c.dir])
 				s.printResult(r)
 			} else if !strings.Contains(e.Test, "/") {
 				results = append(results, r)
@@ -94,27 +106,5 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 	if err := cmd.Wait(); err != nil && count(results, failed) == 0 {
 		return nil, nil, fmt.Errorf("go test: %w", err)
 	}
-	for _, dir := range slices.Sorted(maps.Values(dirs)) {
-		cases = append(cases, testCase{group: unitTests, dir: dir, except: skipped[dir]})
-		for _, test := range slices.Sorted(slices.Values(skipped[dir])) {
-			if c := (testCase{group: findGroup(dir, test), dir: dir, test: test}); test != "" && !noCase[c.name()] {
-				cases = append(cases, c)
-			}
-		}
-	}
-	if slices.Contains(s.subjects, units) {
-		err = s.writeList(cases)
-	}
-	return results, cases, err
-}
-
-// listFile has a line for each case: its subject, its name, and the folder of its package.
-const listFile = ".cache/cases.txt"
-
-func (s *suite) writeList(cases []testCase) error {
-	var text []byte
-	for _, c := range cases {
-		text = fmt.Appendln(text, c.subject, c.name(), c.dir)
-	}
-	return os.WriteFile(filepath.Join(s.root, listFile), text, 0o644)
+	return results, skipped, nil
 }
