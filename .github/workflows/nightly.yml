@@ -18,8 +18,9 @@ jobs:
           fetch-depth: 0 # the tests of the promises build earlier commits
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
+          check-latest: true
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo .ci/install
-      - run: sudo apt-get install -y debian-archive-keyring postgresql
+      - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring postgresql
       - run: sudo env "PATH=$PATH" ETCDPLAY_NOSKIP=1 make test-all PART=${{ matrix.part }}/8

@@ -9,7 +9,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
+          check-latest: true
       - run: sudo .ci/install
       - run: make test
         env:
