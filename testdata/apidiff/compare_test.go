@@ -7,6 +7,8 @@ import (
 	"flag"
 	"go/token"
 	"go/types"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,10 +19,13 @@ import (
 
 const module = "github.com/etcdplay/etcdplay"
 
-var api = flag.String("api", "", "file that apidiff -m -w has written in the source of a release")
+var (
+	api   = flag.String("api", "", "file that apidiff -m -w has written in the source of a release")
+	added = flag.String("added", "", "file that lists the names that were exported since; without it, any may be")
+)
 
 func TestCompatible(t *testing.T) {
-	loaded, err := packages.Load(&packages.Config{Dir: "../..", Mode: packages.NeedName | packages.NeedTypes}, "./...")
+	loaded, err := packages.Load(&packages.Config{Dir: "../..", Mode: packages.NeedName | packages.NeedFiles | packages.NeedTypes}, "./...")
 	if err != nil || packages.PrintErrors(loaded) > 0 {
 		t.Fatal("the source does not compile: ", err)
 	}
@@ -34,11 +39,46 @@ func TestCompatible(t *testing.T) {
 		}
 		restoreMovedTypes(old, now[old.Path()])
 	}
+	for _, p := range loaded {
+		isReleased := slices.ContainsFunc(released, func(old *types.Package) bool { return old.Path() == p.PkgPath })
+		canBeImported := p.Name != "main" && len(p.GoFiles) > 0 && !isInternal(p.PkgPath)
+		if canBeImported && !isReleased {
+			released = append(released, types.NewPackage(p.PkgPath, p.Name)) // so that all its names are additions
+		}
+	}
+	var additions []string
 	for _, old := range released {
 		for _, c := range apidiff.Changes(old, now[old.Path()]).Changes {
-			if !c.Compatible {
-				t.Errorf("%s: %s", strings.TrimPrefix(old.Path(), module+"/"), c.Message)
+			text := strings.TrimPrefix(old.Path(), module+"/") + ": " + c.Message
+			name, isAddition := strings.CutSuffix(text, ": added")
+			switch {
+			case !c.Compatible:
+				t.Error(text)
+			case isAddition:
+				additions = append(additions, name)
 			}
+		}
+	}
+	if *added != "" {
+		compareAdditions(t, additions)
+	}
+}
+
+// compareAdditions holds that each new exported name was a decision.
+func compareAdditions(t *testing.T, additions []string) {
+	text, err := os.ReadFile(*added)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
+	for _, name := range additions {
+		if !slices.Contains(listed, name) {
+			t.Errorf("%q is newly exported, and so a promise. Make it internal, or add that line to testdata/apidiff/%s", name, *added)
+		}
+	}
+	for _, line := range listed {
+		if !strings.HasPrefix(line, "#") && !slices.Contains(additions, line) {
+			t.Errorf("%q is not new since the last release. Remove that line from testdata/apidiff/%s", line, *added)
 		}
 	}
 }

@@ -18,6 +18,7 @@ var commits = []string{
 	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
 	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
 	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
+	"bdfc2540d2d36b80a757bca8ddf6d970b1227506",
 }
 
 const module = "github.com/etcdplay/etcdplay"
@@ -35,7 +36,11 @@ func TestReleasedAPI(t *testing.T) {
 			api := released.Build(t, commit, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
 				while read -r dir; do rm "$dir"/*.go; done
 				"$APIDIFF" -m -w "$OUT" "$1"`, module, version)
-			run(t, tool, "go", "test", "-count=1", ".", "-api", api)
+			args := []string{"test", "-count=1", ".", "-api", api}
+			if commit == commits[len(commits)-1] {
+				args = append(args, "-added", "added.txt")
+			}
+			run(t, tool, "go", args...)
 		})
 	}
 }

@@ -20,6 +20,7 @@ var releasedCommits = []string{
 	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
 	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
 	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
+	"bdfc2540d2d36b80a757bca8ddf6d970b1227506",
 }
 
 // Indexes into releasedCommits.
