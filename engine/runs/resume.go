@@ -205,10 +205,17 @@ func (r *runner) changedInputs() ([]string, error) {
 // order. prefix is that of the program's addresses.
 func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 	at, aside := map[string]int{}, map[string]bool{}
+	known := map[string]bool{} // the tasks that the run has passed
 	var names []string
-	for _, ph := range p.Phases {
+	for i, ph := range p.Phases {
+		recorded := r.past.Phases[fmt.Sprintf("%sphase[%d]", prefix, i)]
+		staysSkipped := recorded.State == history.PhaseSkipped && recorded.Name == ph.Name && ph.When != nil
 		for _, t := range ph.Tasks {
 			name := prefix + "task." + t.Name
+			keys, hasLooped := r.past.Loops[name]
+			hadNoRounds := hasLooped && len(keys) == 0 && t.Looping()
+			beginsAgain := slices.Contains(recorded.Tasks, name)
+			known[name] = staysSkipped || hadNoRounds || beginsAgain
 			at[name] = len(names)
 			names = append(names, name)
 			if l, ok := r.past.Done[name]; ok && l.Type != t.Type.Name {
@@ -219,7 +226,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 			aside[prefix+"task."+t.Name] = true
 		}
 	}
-	known, last, latest := map[string]bool{}, -1, -1
+	last, latest := -1, -1
 	check := func(address string, place engine.Place) error {
 		rest, inside := strings.CutPrefix(address, prefix)
 		base := prefix + rest
