@@ -417,7 +417,7 @@ func (l *lab) etcdplay(code int, args ...string) string {
 	if cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != code {
 		l.t.Fatalf("etcdplay %s: %v, want exit code %d\n%s", strings.Join(args, " "), err, code, out)
 	}
-	l.t.Logf("%.1f s: etcdplay %s", time.Since(begun).Seconds(), args[0]+" "+args[1])
+	l.t.Logf("%.1f s: etcdplay %s", time.Since(begun).Seconds(), strings.Join(args[:min(2, len(args))], " "))
 	return string(out)
 }
 

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -51,9 +52,9 @@ func newOpenSSH(c Config, hops []hop) *openSSH {
 }
 
 // lastingCommand returns a program that goes on when the user interrupts etcdplay at a
-// terminal: the task that is running is then finished.
+// terminal, or when that terminal is closed, because the run goes on too.
 func lastingCommand(program string, args ...string) *exec.Cmd {
-	cmd := exec.Command("/bin/sh", append([]string{"-c", `trap "" INT; exec "$@"`, "sh", program}, args...)...)
+	cmd := exec.Command("/bin/sh", append([]string{"-c", `trap "" INT HUP; exec "$@"`, "sh", program}, args...)...)
 	if _, err := exec.LookPath(program); err != nil {
 		cmd.Err = err // Start returns it
 	}
@@ -167,6 +168,8 @@ func (o *openSSH) startSSH(ctx context.Context, more []string, line ...string) (
 	// master, the process must not connect by itself.
 	args := []string{"-F", "none", "-T", "-o", "BatchMode=yes", "-o", "ControlMaster=no", "-o", "ProxyCommand=false", "-o", "ControlPath=" + filepath.Join(o.dir, "master")}
 	cmd := lastingCommand("ssh", slices.Concat(args, more, []string{"--", o.config.Address}, line)...)
+	// The client of a master catches those signals even if they are ignored. It needs no terminal.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

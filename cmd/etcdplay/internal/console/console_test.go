@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -58,7 +59,7 @@ func TestInterrupts(t *testing.T) {
 	a, shown := sitting(strings.NewReader(""))
 	in := a.CatchSignals()
 	defer in.Stop()
-	in.handleSignal()
+	in.handleSignal(os.Interrupt)
 	if in.Ctx.Err() == nil {
 		t.Error("before a run, the first signal does not end the work")
 	}
@@ -67,7 +68,7 @@ func TestInterrupts(t *testing.T) {
 	defer running.Stop()
 	stop := make(chan struct{})
 	running.startRun(func() { close(stop) })
-	running.handleSignal()
+	running.handleSignal(os.Interrupt)
 	select {
 	case <-stop:
 	default:
@@ -76,7 +77,7 @@ func TestInterrupts(t *testing.T) {
 	if running.Ctx.Err() != nil {
 		t.Error("the first signal ends the running task")
 	}
-	running.handleSignal()
+	running.handleSignal(os.Interrupt)
 	if running.Ctx.Err() == nil {
 		t.Error("the second signal does not stop at once")
 	}

@@ -33,24 +33,27 @@ func (ui *Console) CatchSignals() *Interrupts {
 	in.Ctx, in.cancel = context.WithCancel(context.Background())
 	// SIGPIPE is caught and ignored: if the reader of our output ends, the run must not
 	// stop in the middle of a change.
-	signal.Notify(in.signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	signal.Notify(in.signals, append(ListEndingSignals(), syscall.SIGPIPE)...)
 	go func() {
 		for s := range in.signals {
 			if s != syscall.SIGPIPE {
-				in.handleSignal()
+				in.handleSignal(s)
 			}
 		}
 	}()
 	return in
 }
 
-func (in *Interrupts) handleSignal() {
+func (in *Interrupts) handleSignal(s os.Signal) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if s == syscall.SIGHUP && in.stopRun != nil {
+		return // it came just before OutliveTerminal
+	}
 	in.count++
 	switch {
 	case in.count > 2:
-		signal.Reset(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+		signal.Reset(ListEndingSignals()...)
 	case in.stopRun == nil:
 		in.cancel()
 	case in.count == 1:

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -74,6 +75,9 @@ func (ui *Console) askLine(ctx context.Context, text string) (string, error) {
 	select {
 	case a := <-ui.line:
 		ui.line = nil
+		if a.err != nil && !IsTerminal(ui.Stdin) { // a terminal that has hung up is none any more
+			return "", operation.ErrLostTerminal
+		}
 		return a.text, a.err
 	case <-ctx.Done():
 		ui.Screen.Tell("\n")

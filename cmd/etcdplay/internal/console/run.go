@@ -18,6 +18,7 @@ func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operat
 		reporter.Abridge(plan.Plan)
 	}
 	stop := ui.keepDrawing(reporter.Tick)
+	OutliveTerminal()
 	in.startRun(func() {
 		op.Stop()
 		ui.interruptQuestion() // a task that waits for an answer would never finish

@@ -263,10 +263,10 @@ func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
 	}
 	runner := &fleet.Runner{Machine: machine, Env: p.ui.Site.Environ}
 	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
-		signal.Notify(signals, syscall.SIGHUP)
+	if !local.Fleet().Dry {
+		console.OutliveTerminal()
 	}
+	signal.Notify(signals, append(console.ListEndingSignals(), syscall.SIGPIPE)...)
 	defer signal.Stop(signals)
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -12,6 +12,9 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/check"
 )
 
+// ErrLostTerminal is the error of a question whose terminal has hung up.
+var ErrLostTerminal = fmt.Errorf("%w: the terminal was closed", runs.ErrInterrupted)
+
 // answerTask asks the question of a task, unless the request answers it.
 func (op *Operation) answerTask(ctx context.Context, q runs.Question) (string, bool, error) {
 	answer := func(text, why string) (string, bool, error) {
@@ -27,14 +30,23 @@ func (op *Operation) answerTask(ctx context.Context, q runs.Question) (string, b
 		return answer(q.Typed, "this is a rehearsal")
 	case q.Typed == "" && (op.Yes || op.Rehearsal):
 		return answer("yes", "--yes")
-	case op.site.Ask == nil && q.Typed != "":
-		return "", false, engine.Tag(errors.New(typedAnswerNeeded(q.Address, q.Typed)), ErrUnconfirmed)
 	case op.site.Ask == nil:
-		return "", false, errors.New("this needs confirmation, but stdin is not a terminal; --yes answers yes")
+		return "", false, nobodyToAsk(q)
 	}
 	op.notices.sendQuestion(q)
 	typed, yes, err := op.site.Ask(ctx, q)
+	if errors.Is(err, ErrLostTerminal) {
+		return "", false, nobodyToAsk(q)
+	}
 	return typed, yes && (q.Typed == "" || typed == q.Typed), err
+}
+
+// nobodyToAsk is the error of a question without a terminal.
+func nobodyToAsk(q runs.Question) error {
+	if q.Typed != "" {
+		return engine.Tag(errors.New(typedAnswerNeeded(q.Address, q.Typed)), ErrUnconfirmed)
+	}
+	return errors.New("this needs confirmation, but stdin is not a terminal; --yes answers yes")
 }
 
 // typedAnswerNeeded says how to answer a question that needs a typed text.

@@ -3,10 +3,8 @@ package runcmd
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +32,7 @@ the run ends, with the exit code of the run.`,
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
-			ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+			ctx, cancel := signal.NotifyContext(context.Background(), console.ListEndingSignals()...)
 			defer cancel()
 			r, err := runToWatch(ctx, ui, args)
 			if err != nil {
