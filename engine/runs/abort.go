@@ -49,6 +49,8 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, m.newFailure(err)
 	} else if hooksErr != nil {
 		out.Status, out.Err, out.Failure = outcome.StatusOf(hooksErr), hooksErr, m.newHookFailure(hooksErr)
+	} else if err := m.explainSkippedCleanup(); err != nil {
+		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, &Failure{Cause: err.Error()}
 	}
 	out.LeftHooks = m.reportHooks(nil, true)
 	if payloads, err := journal.Read(r.Dir); err == nil { // else only what earlier processes recorded is listed
@@ -80,6 +82,26 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	return out
 }
 
+// noteSkippedCleanup notes the tasks of rescue and always that could have changed something.
+func (p *runPhase) noteSkippedCleanup() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, t := range slices.Concat(p.ph.Rescue, p.ph.Always) {
+		if evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
+			p.skipped = append(p.skipped, p.prefix+"task."+t.Name)
+		}
+	}
+}
+
+// explainSkippedCleanup returns nil if the abort has skipped no cleanup.
+func (r *runner) explainSkippedCleanup() error {
+	if len(r.skipped) == 0 {
+		return nil
+	}
+	return outcome.Errorf(ErrUnknownEffect, "The run is closed, but these cleanup tasks were skipped: %s. It is not known whether %s has ended or taken effect. "+
+		"Check that, and then do their work manually.", strings.Join(r.skipped, ", "), strings.Join(slices.Sorted(maps.Keys(r.past.Open)), ", "))
+}
+
 // remainingWork says what the run has changed and rescue has not undone.
 func (r *runner) remainingWork() engine.Diagnostic {
 	d := engine.Diagnostic{
@@ -92,6 +114,9 @@ func (r *runner) remainingWork() engine.Diagnostic {
 	}
 	for _, address := range r.owing {
 		d.Notes = append(d.Notes, address+": it failed, and the change that it should undo is still in place")
+	}
+	for _, address := range r.skipped {
+		d.Notes = append(d.Notes, address+": this cleanup was skipped")
 	}
 	if r.past.Members != nil {
 		for _, m := range r.past.Members.Members {

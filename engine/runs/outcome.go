@@ -88,7 +88,7 @@ func (r *runner) preferLostLease(err error) error {
 
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
-	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.undone, Owing: r.owing}
+	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.undone, Owing: r.owing, IsDown: r.isDown}
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
 		if te.task != nil {

@@ -419,7 +419,7 @@ func TestEffectThatNobodyCanSee(t *testing.T) {
 	t.Run("abort", func(t *testing.T) {
 		b, p := begin(t)
 		b.events = nil
-		wantCode(t, Abort(context.Background(), p, b.env, b.record(), ResumeOptions{StateDir: b.state}), ExitOK)
+		wantCode(t, Abort(context.Background(), p, b.env, b.record(), ResumeOptions{StateDir: b.state}), ExitUnknown)
 		want(t, "effects", b.effects("one", "undone"), "one=1 undone=0")
 		want(t, "state", string(b.record().State), string(RunAborted))
 		told := ""
@@ -428,7 +428,7 @@ func TestEffectThatNobodyCanSee(t *testing.T) {
 				told += strings.Join(d.Notes, "\n")
 			}
 		}
-		want(t, "remains", told, "task.one: it is not known whether it took effect")
+		want(t, "remains", told, "task.one: it is not known whether it took effect\ntask.undo: this cleanup was skipped")
 	})
 }
 

@@ -137,6 +137,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		return err
 	}
 	if !p.mayCleanUp(ctx, err) {
+		p.noteSkippedCleanup()
 		p.emitEnd(outcome.StatusOf(err))
 		return err
 	}

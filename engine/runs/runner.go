@@ -69,11 +69,13 @@ type runner struct {
 	undone   []string        // tasks of rescue and always that changed something
 	spared   []string        // those that were skipped, because somebody else has added the member
 	owing    []string        // tasks of rescue and always that should have changed something, and failed
+	skipped  []string        // those that were not run after a failure, because that was not safe
 
 	postponed []func(context.Context) // see engine.Hands.Afterwards
 
 	suspensions suspensions
 	compared    sync.Once
+	isDown      bool  // see Failure.IsDown
 	settling    bool  // an earlier process left something open
 	drift       error // of sameMembers
 }
@@ -269,6 +271,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 	if ctx.Err() == nil && err == nil {
 		r.surveySince(ctx, r.quietSince(), engine.SkipSilent)
 	}
+	r.isDown = err != nil && r.isLeftDown(ctx)
 	return r.finish(outs, err)
 }
 

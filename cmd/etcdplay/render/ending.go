@@ -76,6 +76,9 @@ func (r *Reporter) summaryText(ev runs.Event) string {
 	}
 	b.WriteString("\n")
 	p := r.Screen.Paint
+	if ev.Failure != nil && ev.Failure.IsDown {
+		b.WriteString(p.red("The cluster is down") + ", as far as this machine can see: no quorum answers.\n")
+	}
 	switch {
 	case ev.Status != runs.OK:
 		fmt.Fprintf(&b, "%s after %s.", p.red("Stopped"), Span(ev.Elapsed))

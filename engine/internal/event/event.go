@@ -58,6 +58,7 @@ type Failure struct {
 	Spared  []string      // addresses of those that were skipped because another run has added the member; GoOn closes the run then
 	GoOn    string        // the command that continues the run; "" if there is none
 	WayBack string        // "done" or "unfinished" if the run has turned back; GoOn then closes it, or finishes the way back
+	IsDown  bool          // no quorum answered when the run stopped
 }
 
 // IsFailedCheck reports whether ev is the end of an assertion whose condition does not hold.

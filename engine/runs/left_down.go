@@ -1,0 +1,23 @@
+package runs
+
+import (
+	"context"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// isLeftDown reports whether a run that has stopped leaves a cluster without a quorum. It asks the members unless they
+// had one a moment ago, or the operator has stopped the run at once.
+func (r *runner) isLeftDown(ctx context.Context) bool {
+	last := r.exposure.Last
+	hasCluster := r.exposure.Seen || r.past.Began != "" || r.past.Replaced
+	if !hasCluster || (last.Known && !last.LacksQuorum()) {
+		return false
+	}
+	if ctx.Err() != nil {
+		return true
+	}
+	c := r.survey(ctx, time.Time{}, engine.AwaitSilent)
+	return !c.Refused && (!c.Known || c.Budget().LacksQuorum())
+}
