@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -50,8 +51,9 @@ func (bound *bindings) hasShippedDefault(variable string) bool {
 	if caller.task == nil || caller.task.Arg("with") == nil {
 		return false
 	}
-	items, _ := check.CallItems(caller.task.Arg("with")) // values that are computed count as chosen
-	return slices.ContainsFunc(items, func(x *syntax.Expr) bool { return x.Name == variable && caller.bindings.isShippedDefault(x) })
+	items, computed := caller.bindings.playbook.listPassed(caller.task.Arg("with"))
+	passed := lists.Filter(items, func(x *syntax.Expr) bool { return x.Name == variable })
+	return len(computed) == 0 && len(passed) > 0 && caller.bindings.isShippedDefault(passed[len(passed)-1])
 }
 
 // isShippedVariable reports whether a variable is declared as in a shipped file, which also holds in a copy that has

@@ -24,7 +24,7 @@ func TestTimeoutIsDefault(t *testing.T) {
 	copied := string(shipped)
 	calling := func(with string) string {
 		return "playbook \"c\" { language = 1 }\nvariable \"failed\" { type = host }\ninclude \"health-timeout\" {}\n" +
-			"task \"playbook\" \"call\" {\n  source = \"replace-member\"\n  with = { failed = var.failed, " + with + " }\n}\n"
+			"task \"playbook\" \"call\" {\n  source = \"replace-member\"\n  with = merge({ failed = var.failed }, { " + with + " })\n}\n"
 	}
 	passing := calling("health_timeout = var.health_timeout")
 	for name, c := range map[string]struct {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -61,37 +62,43 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 		switch {
 		case callee != nil && arg.Name == "with":
 			f.addPassed(callee, arg)
-		case t.Type == "assert" && arg.Name == "error_message":
+		case engine.RoleOf(t.Type) == engine.Assert && arg.Name == "error_message":
 		default:
 			f.add(setsAnything, arg)
 		}
 	}
 }
 
-// addPassed follows the values of a call. It can tell them apart in an object, a local, and a merge of these.
 func (f *influenceFinder) addPassed(callee *Playbook, with *syntax.Expr) {
+	items, computed := f.p.listPassed(with)
+	for _, item := range items {
+		f.add(callee.influenceOf(item.Name), item)
+	}
+	f.add(setsAnything, computed...)
+}
+
+// listPassed returns the values of a call, each named for its variable. It can tell them apart in an object, a local,
+// and a merge of these. computed has the other parts.
+func (p *Playbook) listPassed(with *syntax.Expr) (items, computed []*syntax.Expr) {
 	if items, isObject := check.CallItems(with); isObject {
-		for _, item := range items {
-			f.add(callee.influenceOf(item.Name), item)
-		}
-		return
+		return items, nil
 	}
 	switch x := with.Expression.(type) {
 	case *hclsyntax.ScopeTraversalExpr:
-		ref := f.p.usesOf(with).refs[0]
+		ref := p.usesOf(with).refs[0]
 		if ref.Root == "local" && len(ref.Rest) == 0 {
-			f.addPassed(callee, f.p.Local(ref.Name))
-			return
+			return p.listPassed(p.Local(ref.Name))
 		}
 	case *hclsyntax.FunctionCallExpr:
 		if x.Name == "merge" {
 			for _, part := range x.Args {
-				f.addPassed(callee, &syntax.Expr{Expression: part})
+				named, others := p.listPassed(&syntax.Expr{Expression: part})
+				items, computed = append(items, named...), append(computed, others...)
 			}
-			return
+			return items, computed
 		}
 	}
-	f.add(setsAnything, with)
+	return nil, []*syntax.Expr{with}
 }
 
 // add notes the influence of the variables in the expressions, which may be nil.
