@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Outcome is how a run ended.
@@ -98,7 +99,13 @@ func (r *runner) newFailure(err error) *Failure {
 			f.Subject = te.ds[0].Subject
 		}
 	}
-	f.GoOn = event.ChooseGoOn(r.env.Identity.ID, f.Cause)
+	advised := f.Cause
+	if refusal, ok := errors.AsType[*world.Refusal](err); ok {
+		for _, check := range refusal.Failed {
+			advised += " " + check.Help
+		}
+	}
+	f.GoOn = event.ChooseGoOn(r.env.Identity.ID, advised)
 	if len(r.spared) > 0 {
 		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
 	}
