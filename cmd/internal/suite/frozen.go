@@ -23,10 +23,13 @@ type frozenTree struct {
 // copyScript copies all that git does not ignore into $1, and prints the commit and the edited files. The copy is a
 // clone, because tests build earlier commits. Its .cache stays, with the test binaries of the last run.
 const copyScript = `from=$PWD
+exclude=$(git rev-parse --path-format=absolute --git-path info/exclude)
 cd "$1"
 find . -mindepth 1 -maxdepth 1 ! -name .cache -exec rm -rf {} +
 git clone --quiet --bare --shared "$from" .git
 git config core.bare false
+mkdir -p .git/info
+test ! -e "$exclude" || cp "$exclude" .git/info/exclude
 git read-tree HEAD
 git --work-tree="$from" add --all
 git checkout-index --all --force --index

@@ -74,7 +74,7 @@ func main() {
 	flag.IntVar(&s.jobs, "jobs", 2*runtime.NumCPU(), "cases at a time")
 	flag.Parse()
 	s.tier = flag.Arg(0)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(context.Background(), listEndingSignals()...)
 	err := s.open(".", *only)
 	if err == nil {
 		err = s.run(ctx)
@@ -83,6 +83,14 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+}
+
+// listEndingSignals leaves out SIGHUP under nohup, because catching a signal stops ignoring it.
+func listEndingSignals() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) {
+		return []os.Signal{os.Interrupt, syscall.SIGTERM}
+	}
+	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
 }
 
 func (s *suite) open(root, only string) (err error) {

@@ -7,10 +7,10 @@ import (
 func TestOnlyASetUpGetsASecondTry(t *testing.T) {
 	const setUp = "=== ATTR  T/a set-up failed\n--- FAIL: T (1s)\n    --- FAIL: T/a (1s)\n"
 	for out, want := range map[string]outcome{
-		setUp:                                       noSetUp,
-		setUp + "    --- FAIL: T/b (1s)\n":          failed,
-		setUp + "WARNING: DATA RACE\n":              failed,
-		setUp + "panic: test timed out after 15m\n": failed,
+		setUp:                              noSetUp,
+		setUp + "    --- FAIL: T/b (1s)\n": failed,
+		setUp + "WARNING: DATA RACE\n":     failed,
+		setUp + "panic: test timed out after 15m\n":                      failed,
 		"    a_test.go:1: context deadline exceeded\n--- FAIL: T (1s)\n": failed,
 		"exit status 1\n": failed,
 	} {

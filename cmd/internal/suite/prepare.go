@@ -21,10 +21,17 @@ import (
 // command returns one that runs in the project's folder, and ends with its children at an interruption.
 func (s *suite) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.root, os.Environ(), &syscall.SysProcAttr{Setpgid: true}
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.root, slices.DeleteFunc(os.Environ(), namesRepository), &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 30 * time.Second
 	return cmd
+}
+
+// namesRepository reports whether a variable is one that git gives to its hooks. With these variables, git changes the
+// developer's index and branch even if it runs in another repository.
+func namesRepository(variable string) bool {
+	name, _, _ := strings.Cut(variable, "=")
+	return slices.Contains([]string{"GIT_DIR", "GIT_COMMON_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}, name)
 }
 
 func (s *suite) runCommand(ctx context.Context, name string, args ...string) error {

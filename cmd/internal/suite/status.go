@@ -48,7 +48,7 @@ func (s *suite) readStandings(ctx context.Context) (list []standing, err error) 
 	}
 	from := slices.IndexFunc(cases, hasName(s.from))
 	if s.from != "" && from < 0 {
-		return nil, fmt.Errorf("FROM: the list has no case %s; use the ONLY and PART of the run that printed it, or a case near it from %s", s.from, listFile)
+		return nil, fmt.Errorf("FROM: the list has no case %s; use the ONLY and PART of the run that printed it, or a case near it; make quick lists all in %s", s.from, listFile)
 	}
 	record, err := s.readRecord()
 	counts := map[string]bool{"": false} // by commit
@@ -91,7 +91,7 @@ func (s *suite) printStatus(ctx context.Context) error {
 	_ = table.Flush() // nobody could read of it
 	for _, c := range list {
 		if c.last.hasFailed() {
-			fmt.Fprintf(s.out, "%-8s  %s  # at %.10s\n", c.last.Outcome, s.formatRepeat(c.testCase), c.last.Commit)
+			fmt.Fprintf(s.out, "%-8s  %s %s  # at %.10s\n", c.last.Outcome, s.formatRepeat(c.testCase), s.formatMinutes(), c.last.Commit)
 		}
 	}
 	if next := lists.Find(list, standing.isOpen); next != nil {
@@ -117,9 +117,14 @@ func (s *suite) estimateRest(subject []standing) time.Duration {
 	return time.Duration(rest * float64(time.Second))
 }
 
+// formatMinutes returns the setting that makes a printed command use the record.
+func (s *suite) formatMinutes() string {
+	return fmt.Sprint("MINUTES=", cmp.Or(s.duration, usualDuration).Minutes())
+}
+
 // formatPosition returns the command that continues with a case, also without the record.
 func (s *suite) formatPosition(next testCase) string {
-	command := []string{"make", testAll, fmt.Sprint("MINUTES=", cmp.Or(s.duration, usualDuration).Minutes())}
+	command := []string{"make", testAll, s.formatMinutes()}
 	for _, setting := range []string{"ONLY=" + s.only, "PART=" + s.part.String(), "SEED=" + s.givenSeed, "SINCE=" + s.since, "FROM=" + next.name()} {
 		if !strings.HasSuffix(setting, "=") {
 			command = append(command, setting)
