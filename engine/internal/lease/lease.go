@@ -182,7 +182,10 @@ func (l *Lease) claimAll(ctx context.Context, onlyRead bool, w Request) ([]*riva
 		return err
 	})
 	for i, h := range hosts {
-		if h.away = errs[i] != nil; h.away && ctx.Err() == nil && !errors.Is(errs[i], conn.ErrUnreachable) && !errors.Is(errs[i], conn.ErrRefused) {
+		h.away = errs[i] != nil
+		isStillSilent := !isExpected(h) && errors.Is(errs[i], context.Canceled)
+		isOutOfReach := isStillSilent || errors.Is(errs[i], conn.ErrUnreachable) || errors.Is(errs[i], conn.ErrRefused)
+		if h.away && ctx.Err() == nil && !isOutOfReach {
 			w.Say(fmt.Sprintf("cannot check whether another etcdplay is working on host %s: %s", h.spec.Name, prose.OneLine(errs[i].Error())))
 		}
 	}

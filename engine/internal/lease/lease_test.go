@@ -286,7 +286,7 @@ func TestSilentHost(t *testing.T) {
 		}}
 		defer Release(l)
 		began := time.Now()
-		request := Request{Program: &engine.Program{}, Silent: []string{"c"}, Say: func(string) {}}
+		request := Request{Program: &engine.Program{}, Silent: []string{"c"}, Say: func(text string) { t.Errorf("got the message %q, want none", text) }}
 		err := l.acquire(t.Context(), request, []engine.HostSpec{{Name: "a"}, {Name: "b"}, {Name: "c"}}, "")
 		if took := time.Since(began); err != nil || took >= lateAnswer || !hosts["b"].hasLine() {
 			t.Errorf("got %v after %s, want a claim on b in less than %s", err, took, lateAnswer)
