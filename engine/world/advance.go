@@ -57,11 +57,15 @@ func (w *World) RemoveMember(id string) {
 	w.Cluster.Members = slices.Delete(w.Cluster.Members, i, i+1)
 }
 
-// PromoteMember makes the learner that Find returns for id a voter in the model.
+// PromoteMember makes the learner that Find returns for id a voter in the model. The member then counts as
+// healthy, since a promotion waits until it has caught up.
 func (w *World) PromoteMember(id string) {
-	if m := w.Cluster.Find(id); m != nil {
-		m.Learner = false
+	m := w.Cluster.Find(id)
+	if m == nil || !m.Learner {
+		return
 	}
+	m.Learner, m.Silent, m.Lag = false, false, 0
+	m.Health, m.Why = Healthy, ""
 }
 
 // SetPeerURLs gives the member that Find returns for id other peer URLs, and so another host.

@@ -172,3 +172,13 @@ func TestUnknownRemoval(t *testing.T) {
 		t.Error("certain after the removal of an unknown member")
 	}
 }
+
+// TestPromotedLearnerServes is the plan of a run that is resumed while its learner still receives the database.
+func TestPromotedLearnerServes(t *testing.T) {
+	w := &World{Cluster: *clusterOf([]kind{up, up, down})}
+	w.Cluster.Members[2].Learner = true
+	w.PromoteMember("a2")
+	if b := w.Cluster.Budget(); b.Healthy != 3 {
+		t.Errorf("got %+v, want three serving voters", b)
+	}
+}
