@@ -20,6 +20,9 @@ func (s *survey) advise(d disk) string {
 	}
 	text := fmt.Sprintf("Old etcd data takes %s there, and etcdplay does not delete it. Enlarge the file system by at least %s, or make room as follows. ",
 		size.Format(bytes), size.Format(lacking))
+	if e := lists.Find(chosen, entry.mayBeOnlyCopy); e != nil {
+		text += e.path + " may have writes that the cluster lacks. If a restore has set it aside, undo-restore needs it in that place. "
+	}
 	if slices.ContainsFunc(chosen, entry.mayBeInUse) {
 		text += "First make sure that etcd is stopped: " + advice.Run("stop-member", "hosts="+host) + ". "
 	}
@@ -56,6 +59,8 @@ func (s *survey) chooseOldData(d disk, lacking int64) (chosen []entry, bytes int
 }
 
 func (e entry) mayBeInUse() bool { return e.kind == "data" || e.kind == "wal" }
+
+func (e entry) mayBeOnlyCopy() bool { return strings.Contains(path.Base(e.path), ".before-") }
 
 // quote returns the entry for a shell. A WAL directory itself stays, since a link or a container may refer to it.
 func (e entry) quote() string {

@@ -112,3 +112,17 @@ func TestRecoveryKeepsOldData(t *testing.T) {
 		t.Errorf("got %v, want nothing: it may be the last copy", chosen)
 	}
 }
+
+func TestAdviceNamesDataOfRestore(t *testing.T) {
+	host, err := local.Dial("h")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := survey{Look: engine.Look{Host: host}, database: database{least: mb, isLive: true}}
+	for dir, want := range map[string]bool{"/data.before-20270102T073705Z-c118": true, "/data.failed-1f": false} {
+		got := s.advise(disk{hasDatabase: true, old: []entry{{kind: "leftover", path: dir, bytes: mb}}})
+		if strings.Contains(got, "undo-restore") != want {
+			t.Errorf("got %q, want undo-restore to be named: %t", got, want)
+		}
+	}
+}
