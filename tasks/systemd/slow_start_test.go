@@ -20,6 +20,7 @@ func TestPlanOfSlowStart(t *testing.T) {
 		"Debian's unit":          {etcdUnit, unitState{limit: 90 * time.Second}, 1 << 20, "TimeoutStartSec 1m30s; a drop-in under /run"},
 		"a unit without a limit": {etcdUnit, unitState{}, 8 << 30, ""},
 		"a unit that is masked":  {etcdUnit, unitState{isUnloaded: true}, 8 << 30, "lifts any limit"},
+		"a limit that is lifted": {etcdUnit, unitState{isLifted: true}, 8 << 30, "lifts any limit"},
 		"a pod with little data": {engine.StaticPod, unitState{limit: 250 * time.Second}, 100 << 20, ""},
 		"a pod with much data":   {engine.StaticPod, unitState{limit: 250 * time.Second}, 8 << 30, "needs more than 33 MiB/s. Otherwise kubelet restarts etcd"},
 	} {

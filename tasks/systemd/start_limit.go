@@ -40,9 +40,7 @@ func changeWithoutLimit(ctx context.Context, h engine.Hands, a unitArgs, s unitS
 	case !wasLifted: // an earlier task has lifted it
 		start.PutBack(ctx)
 	case s.Data.Present && time.Since(begun) > s.limit:
-		h.Warn("etcd on "+h.Host.Name()+" may not start after a reboot", fmt.Sprintf(
-			"This start took %s, and TimeoutStartSec of %s is %s. The limit was lifted for this start only. Set TimeoutStartSec=0 in a drop-in of the unit.",
-			elapsedSince(begun), a.Unit, s.limit))
+		start.WarnOfBoot(ctx, time.Since(begun))
 	}
 	return observeUnit(ctx, h.Look, a)
 }
@@ -57,8 +55,9 @@ func (s unitState) awaitLimit(ctx context.Context, l engine.Look, unit string) {
 // planLimit says in a plan what happens to a slow start of a member. bytes is the size of the database.
 func (s unitState) planLimit(p engine.Planning, a unitArgs, bytes int64, planned *engine.Planned) {
 	traits, limit := etcdunit.TraitsOf(a.Unit), progress.FormatDuration(s.limit)
+	isLimitUnknown := !p.Observed || s.isUnloaded || s.isLifted
 	switch {
-	case traits.IsUnit && (s.limit > 0 || !p.Observed || s.isUnloaded):
+	case traits.IsUnit && (s.limit > 0 || isLimitUnknown):
 		planned.Details = append(planned.Details, startlimit.Describe(s.limit))
 	case s.limit > 0 && joinsInPlan(p) && progress.AtSlowRate(bytes) > s.limit:
 		planned.Warnings = append(planned.Warnings, engine.Diagnostic{

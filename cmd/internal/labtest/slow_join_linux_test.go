@@ -19,6 +19,7 @@ func TestProgressOfJoin(t *testing.T) {
 	}
 	t.Run("raft-log", joinFromRaftLog)
 	t.Run("start-member", returnSlowly)
+	t.Run("slow-stop", stopSlowly)
 	t.Run("killed", killDuringTransfer)
 	t.Run("total-limit", limitTransfer)
 	t.Run("stalls", func(t *testing.T) {
@@ -111,6 +112,20 @@ func returnSlowly(t *testing.T) {
 	l.expectPrinted(l.etcdplay(0, "run", "start-member", "--yes", "-i", l.inventory("core", 3, nil), "--var", "hosts="+hostName(victim)), transferLine)
 	l.expectStartLimit("9s")
 	l.whole(1, 2, 3)
+}
+
+// stopSlowly has a restart exceed the start limit: first by its stop, which no boot repeats, and then by its start.
+func stopSlowly(t *testing.T) {
+	l := newLabWithLaggard(t, "3.6", 0, shortStartLimit)
+	l.shell(victim, "systemctl start etcd")
+	for _, directive := range []string{"ExecStop", "ExecStartPre"} {
+		l.addDropin(victim, "slow", directive+"=/bin/sleep 10")
+		out := l.etcdplay(0, "run", "restart-member", "--yes", "-i", l.inventory("core", 3, nil), "--var", "member="+hostName(victim))
+		if got, want := strings.Contains(out, "may not start after a reboot"), directive == "ExecStartPre"; got != want {
+			t.Errorf("slow %s: got a warning: %t, want %t\n%s", directive, got, want, out)
+		}
+		l.expectStartLimit("9s")
+	}
 }
 
 func killDuringTransfer(t *testing.T) {

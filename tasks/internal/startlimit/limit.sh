@@ -3,6 +3,7 @@
 #   lift SECONDS  starts the keeper, from this script on the standard input
 #   keep SECONDS  is the keeper: it writes the drop-in after so many seconds, and removes it when the start has ended
 #   end           ends the keeper
+#   took          prints how long the last start took; nothing in a sandbox
 # In a sandbox, which has no systemctl, the exit code 3 asks the caller for the reload.
 verb=$1 unit=$2 dropin=${SANDBOX_ROOT:-}$3 delay=${4:-0}
 keeper=etcdplay-start-$(printf %s "${unit%.service}" | tr -c 'A-Za-z0-9.-' _)
@@ -51,6 +52,11 @@ lift,)
 keep,)
 	rm "$0"
 	keep
+	;;
+took,)
+	began=$(systemctl show -p InactiveExitTimestampMonotonic "$unit") || exit
+	ended=$(systemctl show -p ActiveEnterTimestampMonotonic "$unit") || exit
+	printf %sus $((${ended#*=} - ${began#*=}))
 	;;
 end,)
 	systemctl stop "$keeper.service" 2>/dev/null

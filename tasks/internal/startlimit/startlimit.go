@@ -107,6 +107,21 @@ func (s Start) PutBack(ctx context.Context) {
 	}
 }
 
+// WarnOfBoot warns if the start, which has ended, needed more than the unit's own limit. waited counts only if systemd
+// does not say how long the start took, because the wait for a restart includes the stop.
+func (s Start) WarnOfBoot(ctx context.Context, waited time.Duration) {
+	r, _ := s.Host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", script, "sh", "took", s.Unit}}) // an error leaves no output
+	took, err := time.ParseDuration(string(r.Stdout))
+	if err != nil || took <= 0 {
+		took = waited
+	}
+	if took > s.Limit {
+		s.Warn("etcd on "+s.Host.Name()+" may not start after a reboot", fmt.Sprintf(
+			"This start took %s, and TimeoutStartSec of %s is %s. The limit was lifted for this start only. Set TimeoutStartSec=0 in a drop-in of the unit.",
+			took.Round(time.Second), s.Unit, s.Limit))
+	}
+}
+
 func (s Start) runScript(ctx context.Context, verb string, after time.Duration) error {
 	const needsReload = 3
 	seconds := strconv.Itoa(int(math.Ceil(after.Seconds())))
