@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
@@ -35,10 +36,7 @@ func (r Report) HasUnfinishedTrial() bool {
 
 // TrialTime returns an Options.TrialTime in which a slow disk reads, copies and opens the largest database that was seen.
 func (r Report) TrialTime() time.Duration {
-	var bytes int64
-	for _, m := range r.Cluster.Members {
-		bytes = max(bytes, m.Size)
-	}
+	bytes := capacity.LargestDatabase(r.Cluster.Members)
 	for _, h := range r.Hosts {
 		if h.all != nil && h.all.Data != nil {
 			bytes = max(bytes, h.all.Data.Size)

@@ -6,15 +6,13 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 )
 
 // checkQuota refuses a new quota that the member's database has reached already: the next write would
 // raise the alarm NOSPACE, for the whole cluster. If the member does not answer, the largest database counts.
 func checkQuota(host string, quota int64, c *world.Cluster) []world.Check {
-	var database int64
-	for _, m := range c.Members {
-		database = max(database, m.Size)
-	}
+	database := capacity.LargestDatabase(c.Members)
 	if m := c.OnHost(host); m != nil && m.Size > 0 {
 		database = m.Size
 	}

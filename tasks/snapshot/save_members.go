@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
@@ -47,11 +48,7 @@ func (a saveArgs) chooseWay(l engine.Look) engine.Look {
 func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) error {
 	if a.Endpoint != nil {
 		c := etcd.Survey(ctx, l, []string{*a.Endpoint})
-		named := memberToSave{Endpoint: *a.Endpoint}
-		for _, m := range c.Members { // the endpoint may lead to any of them
-			named.size = max(named.size, m.Size)
-		}
-		s.Members = []memberToSave{named}
+		s.Members = []memberToSave{{Endpoint: *a.Endpoint, size: capacity.LargestDatabase(c.Members)}} // it may lead to any member
 		s.V2Keys = v2data.CountLive(ctx, l, c)
 		return nil
 	}

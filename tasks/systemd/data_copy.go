@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 )
 
@@ -76,10 +77,7 @@ func (c *dataCopy) measure(ctx context.Context, r conn.Reader) error {
 
 // whyNoRoom says why the copy would leave too little room for the leader's snapshot; "" if there is enough.
 func (c *dataCopy) whyNoRoom(cluster *world.Cluster) string {
-	var snapshot int64
-	for _, m := range cluster.Members { // any of them may lead by then
-		snapshot = max(snapshot, m.Size)
-	}
+	snapshot := capacity.LargestDatabase(cluster.Members) // any of them may lead by then
 	if c.free >= c.size+snapshot+walReserve {
 		return ""
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 )
 
 // A member with a large database takes minutes to start. The plan allows for that, and the run follows its progress.
@@ -21,10 +22,7 @@ func planSlowStart(p engine.Planning, a unitArgs, s unitState, planned *engine.P
 	if !planned.Needed || !a.starts() || a.Unit != p.Cluster.Unit || p.World == nil {
 		return
 	}
-	var bytes int64
-	for _, m := range p.World.Cluster.Members {
-		bytes = max(bytes, m.Size)
-	}
+	bytes := capacity.LargestDatabase(p.World.Cluster.Members)
 	s.planLimit(p, a, bytes, planned)
 	if joinsInPlan(p) && s.phase() != starting && bytes > 0 {
 		planned.Usual = engine.Usual{Seconds: usualOfUnit(a).Seconds, PerGiB: transferPerGiB, Unsure: bytes >= largeDatabase}

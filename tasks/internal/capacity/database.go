@@ -17,6 +17,14 @@ type database struct {
 	mayShrink   bool
 }
 
+// LargestDatabase returns the bytes of the largest database file of the members; zero if none has answered.
+func LargestDatabase(members []world.Member) (bytes int64) {
+	for _, m := range members {
+		bytes = max(bytes, m.Size)
+	}
+	return bytes
+}
+
 // findDatabase takes the size of the leader's file, since a snapshot includes the free pages.
 func findDatabase(l engine.Look, c *world.Cluster) database {
 	var sizes []int64
