@@ -282,6 +282,7 @@ type Look struct {
 	// one of them calls.
 	RollsBack bool
 	// Resumes says, in a Precheck, that the plan is for a run that has begun, and may have changed the host.
+	// In a Settle, it says that an earlier process began the change, so that NotDone does not fail the task.
 	Resumes bool
 }
 

@@ -202,6 +202,7 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.In
 	}
 	sctx, cancel := context.WithTimeout(ctx, settleTimeout(x.t.Type))
 	defer cancel()
+	look.Resumes = true
 	found, results, err := x.t.Type.Settle(sctx, look, args, state)
 	if errors.Is(err, engine.ErrBlind) {
 		return cty.NilVal, false, x.failOpen(ctx)

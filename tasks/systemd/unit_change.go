@@ -88,12 +88,21 @@ func changeUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (u
 	return observeUnit(ctx, h.Look, a)
 }
 
+// settleJoin is how long a resume or an abort waits to see the end of a new member's start. A longer start is left to
+// Apply, which can lift TimeoutStartSec, and which an abort does not call.
+const settleJoin = 5 * time.Second
+
 func settleUnit(ctx context.Context, l engine.Look, a unitArgs, before unitState) (engine.Settlement, unitResults, error) {
 	var now unitState
+	begun := time.Now()
+	resumesJoin := l.Resumes && a.State == "started" && before.joins(a)
 	err := engine.Poll(ctx, time.Second, func(ctx context.Context) (bool, error) {
 		var err error
 		if now, err = observeUnit(ctx, l, a); err != nil {
 			return false, err
+		}
+		if resumesJoin && now.phase() == starting {
+			return time.Since(begun) >= settleJoin, nil
 		}
 		return now.phase() != stopping && (now.phase() != starting || !a.waits() || !a.starts()), nil
 	})

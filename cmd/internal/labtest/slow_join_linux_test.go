@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +22,8 @@ func TestProgressOfJoin(t *testing.T) {
 	t.Run("start-member", returnSlowly)
 	t.Run("slow-stop", stopSlowly)
 	t.Run("killed", killDuringTransfer)
+	t.Run("killed-early", killBeforeLift)
+	t.Run("aborted", abortTransfer)
 	t.Run("total-limit", limitTransfer)
 	t.Run("stalls", func(t *testing.T) {
 		failTransfer(t, "quota over 2 mbytes", `has stopped receiving the leader's snapshot at [\d.]+ \w+ of`)
@@ -128,18 +131,50 @@ func stopSlowly(t *testing.T) {
 	}
 }
 
-func killDuringTransfer(t *testing.T) {
-	l := newLabWithLaggard(t, "3.6", 30, shortStartLimit, frequentSnapshots)
-	widen := l.narrowLink(victim, "1mbit")
-	ctx, kill := context.WithCancel(t.Context())
+func (l *lab) isLimitLifted() bool { return strings.HasPrefix(l.describeStartLimit(), "infinity") }
+
+// killReplacement begins to replace the victim, and kills etcdplay at that moment.
+func (l *lab) killReplacement(moment string, hasCome func() bool) {
+	ctx, kill := context.WithCancel(l.t.Context())
 	defer kill()
 	run := l.command(ctx, l.replaceVictim()...)
 	if err := run.Start(); err != nil {
-		t.Fatal(err)
+		l.t.Fatal(err)
 	}
-	l.eventually("the limit is lifted", func() bool { return strings.HasPrefix(l.describeStartLimit(), "infinity") })
+	l.eventually(moment, hasCome)
 	kill()
 	_ = run.Wait() // it was killed
+}
+
+func killBeforeLift(t *testing.T) {
+	l := newLabWithLaggard(t, "3.6", 7, "TimeoutStartSec=50", frequentSnapshots)
+	l.narrowLink(victim, "1mbit")
+	l.killReplacement("the transfer has begun", func() bool {
+		return strings.Contains(l.shell(victim, "ls /var/lib/etcd/default/member/snap 2>/dev/null || true"), "tmp")
+	})
+	l.etcdplay(0, "resume", "--yes")
+	l.expectStartLimit("50s")
+	l.whole(1, 2, 3)
+}
+
+// abortTransfer does not wait for a transfer of four minutes, since it removes the new member anyway.
+func abortTransfer(t *testing.T) {
+	l := newLabWithLaggard(t, "3.6", 30, shortStartLimit, frequentSnapshots)
+	l.narrowLink(victim, "1mbit")
+	l.killReplacement("the limit is lifted", l.isLimitLifted)
+	run := slices.Max(regexp.MustCompile(`\d{8}T\d{6}Z-\w{4}`).FindAllString(l.etcdplay(0, "runs", "--json"), -1))
+	begun := time.Now()
+	l.expectPrinted(l.etcdplay(0, "abort", run, "--yes"), "task.undo_add: run now")
+	if took := time.Since(begun); took > 2*time.Minute {
+		t.Errorf("the abort took %s, want it not to wait for the transfer", took)
+	}
+	l.expectStartLimit("9s")
+}
+
+func killDuringTransfer(t *testing.T) {
+	l := newLabWithLaggard(t, "3.6", 30, shortStartLimit, frequentSnapshots)
+	widen := l.narrowLink(victim, "1mbit")
+	l.killReplacement("the limit is lifted", l.isLimitLifted)
 	l.awaitGrowth(victim, "bytes of the snapshot", "cat /var/lib/etcd/default/member/snap/tmp* 2>/dev/null | wc -c", 1_500_000)
 	widen()
 	l.eventually("the host has put the limit back", func() bool { return l.describeStartLimit() == "9s no" })
