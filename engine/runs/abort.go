@@ -16,6 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
+// ErrCleanupSkipped says that Abort has closed the run without some of its rescue and always tasks.
+var ErrCleanupSkipped = fmt.Errorf("%w: cleanup was skipped", ErrUnknownEffect)
+
 // Abort runs the remaining rescue and always tasks of the open phase, then closes the
 // run for good. The diagnostics of its events say what is left to be done by hand.
 func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts ResumeOptions) Outcome {
@@ -83,14 +86,24 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 }
 
 // noteSkippedCleanup notes the tasks of rescue and always that could have changed something.
-func (p *runPhase) noteSkippedCleanup() {
+func (p *runPhase) noteSkippedCleanup(s *engine.Scope) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range slices.Concat(p.ph.Rescue, p.ph.Always) {
-		if evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
+		if evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) && !isSwitchedOff(t, s) {
 			p.skipped = append(p.skipped, p.prefix+"task."+t.Name)
 		}
 	}
+}
+
+// isSwitchedOff reports whether the task's when is false, whatever other tasks have done.
+func isSwitchedOff(t *engine.Task, s *engine.Scope) bool {
+	if t.When == nil || len(t.When.Tasks()) > 0 {
+		return false
+	}
+	v, ds := t.When.Eval(s)
+	holds, isKnown := evaluate.Bool(v)
+	return !ds.HasErrors() && isKnown && !holds
 }
 
 // explainSkippedCleanup returns nil if the abort has skipped no cleanup.
@@ -98,8 +111,8 @@ func (r *runner) explainSkippedCleanup() error {
 	if len(r.skipped) == 0 {
 		return nil
 	}
-	return outcome.Errorf(ErrUnknownEffect, "The run is closed, but these cleanup tasks were skipped: %s. It is not known whether %s has ended or taken effect. "+
-		"Check that, and then do their work manually.", strings.Join(r.skipped, ", "), strings.Join(slices.Sorted(maps.Keys(r.past.Open)), ", "))
+	return outcome.Errorf(ErrCleanupSkipped, "The run is closed, but these cleanup tasks were skipped: %s. It is not known whether %s has ended or taken effect. "+
+		"Check that, and then do their work manually where it applies.", strings.Join(r.skipped, ", "), strings.Join(slices.Sorted(maps.Keys(r.past.Open)), ", "))
 }
 
 // remainingWork says what the run has changed and rescue has not undone.

@@ -16,8 +16,8 @@ func (r *runner) isLeftDown(ctx context.Context) bool {
 		return false
 	}
 	if ctx.Err() != nil {
-		return true
+		return last.Known // a survey that was cut short shows nothing
 	}
 	c := r.survey(ctx, time.Time{}, engine.AwaitSilent)
-	return !c.Refused && (!c.Known || c.Budget().LacksQuorum())
+	return ctx.Err() == nil && !c.Refused && (!c.Known || c.Budget().LacksQuorum())
 }

@@ -137,7 +137,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		return err
 	}
 	if !p.mayCleanUp(ctx, err) {
-		p.noteSkippedCleanup()
+		p.noteSkippedCleanup(s)
 		p.emitEnd(outcome.StatusOf(err))
 		return err
 	}

@@ -114,7 +114,8 @@ type FailureRecord struct {
 	Spared []string      `json:"spared,omitempty"`
 	GoOn   string        `json:"go_on,omitempty"`
 
-	WayBack string `json:"way_back,omitempty"` // "done" or "unfinished" if the run has turned back
+	WayBack string `json:"way_back,omitempty"`     // "done" or "unfinished" if the run has turned back
+	IsDown  bool   `json:"cluster_down,omitempty"` // no quorum answered when the run stopped
 }
 
 // BudgetRecord is the cluster's voters and quorum at one moment.
@@ -168,7 +169,7 @@ func EventRecord(ev runs.Event, findings func(engine.Diagnostics) json.RawMessag
 		}
 	}
 	if f := ev.Failure; f != nil {
-		r.Failure = &FailureRecord{Task: f.Address, Host: f.Host, Range: f.Subject, Cause: f.Cause, Undone: f.Undone, Owing: f.Owing, Spared: f.Spared, GoOn: f.GoOn, WayBack: f.WayBack}
+		r.Failure = &FailureRecord{Task: f.Address, Host: f.Host, Range: f.Subject, Cause: f.Cause, Undone: f.Undone, Owing: f.Owing, Spared: f.Spared, GoOn: f.GoOn, WayBack: f.WayBack, IsDown: f.IsDown}
 	}
 	if ev.Entry != nil {
 		r.Plan = entryRecord(ev.Entry)

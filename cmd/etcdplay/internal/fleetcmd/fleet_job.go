@@ -89,7 +89,11 @@ func (p *fleets) doJob() (o fleet.Outcome, mayRetry bool) {
 	case !j.Abort:
 		return p.judgeJob(p.ui.Play(req))
 	case r.State != runs.RunAborted:
-		if err := p.ui.Play(req); err != nil {
+		err := p.ui.Play(req)
+		if errors.Is(err, runs.ErrCleanupSkipped) {
+			return fleet.Outcome{State: fleet.Skipped, Note: "its run was closed without its cleanup; its log names the skipped tasks"}, false
+		}
+		if err != nil {
 			return p.judgeJob(err)
 		}
 	}

@@ -69,20 +69,24 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 		end.Err, shown = retention.ExplainFull(op.state, op.Identity.ID, end.Err), false
 	}
 	op.failure = end.Err
-	if end.Err != nil {
-		if shown {
-			return end, &exit.ShownError{Code: end.ExitCode(), Cause: end.Err}
-		}
-		return end, end.Err
+	if end.Err == nil || errors.Is(end.Err, runs.ErrCleanupSkipped) {
+		op.tidyUp(&end)
 	}
+	if end.Err != nil && shown {
+		return end, &exit.ShownError{Code: end.ExitCode(), Cause: end.Err}
+	}
+	return end, end.Err
+}
+
+// tidyUp follows a run that has succeeded or was closed.
+func (op *Operation) tidyUp(end *Result) {
 	backup.RemoveFetched(op.state, end.RunID)
 	if !op.Rehearsal {
-		op.reviewInventory(&end)
+		op.reviewInventory(end)
 	}
 	if op.Job != nil && len(end.LeftHooks) > 0 {
 		op.Job.Note = "unfinished: " + end.LeftHooks[0].String()
 	}
-	return end, nil
 }
 
 // runEngine begins, resumes or closes the run.

@@ -91,6 +91,9 @@ func TestSilentMemberReturns(t *testing.T) {
 		if end.Err == nil || !strings.Contains(end.Err.Error(), "Q7") {
 			t.Errorf("%s: got %v, want a refusal by Q7", c.name, end.Err)
 		}
+		if end.Failure != nil && strings.Contains(end.Err.Error(), "would stop it") && !strings.Contains(end.Failure.GoOn, "abort") {
+			t.Errorf("%s: got the advice %q, want abort", c.name, end.Failure.GoOn)
+		}
 		record, err := runs.OpenRun(env.StateDir, end.RunID)
 		if err != nil {
 			t.Fatal(err)

@@ -146,6 +146,9 @@ func newRequest(req operation.Request, remedy check.Remedy) operation.Request {
 
 // endsRepair reports whether no other remedy may be tried after a step with this error.
 func endsRepair(err error) bool {
+	if errors.Is(err, runs.ErrCleanupSkipped) {
+		return false // the run is closed, and the cluster still needs its repair
+	}
 	switch exit.Diagnose(err).Code {
 	case runs.ExitOK, runs.ExitFailed, runs.ExitRefused, runs.ExitUnreachable:
 		needsApprovals := exit.FindRefusal(err) != nil && !errors.As(err, new(*exit.ShownError))
