@@ -48,7 +48,7 @@ func TestCompatible(t *testing.T) {
 	}
 	var additions []string
 	for _, old := range released {
-		for _, c := range apidiff.Changes(old, now[old.Path()]).Changes {
+		for _, c := range append(apidiff.Changes(old, now[old.Path()]).Changes, compareAliases(old, now[old.Path()])...) {
 			text := strings.TrimPrefix(old.Path(), module+"/") + ": " + c.Message
 			name, isAddition := strings.CutSuffix(text, ": added")
 			switch {
@@ -62,6 +62,47 @@ func TestCompatible(t *testing.T) {
 	if *added != "" {
 		compareAdditions(t, additions)
 	}
+}
+
+// compareAliases compares the fields and methods behind the released aliases of internal types, which apidiff skips.
+func compareAliases(old, now *types.Package) (changes []apidiff.Change) {
+	for _, name := range old.Scope().Names() {
+		was, is := listInternalMembers(old.Scope().Lookup(name)), listInternalMembers(now.Scope().Lookup(name))
+		if was == nil || is == nil {
+			continue
+		}
+		for _, member := range slices.Concat(was, is) {
+			switch {
+			case !slices.Contains(was, member):
+				changes = append(changes, apidiff.Change{Message: name + "." + member + ": added", Compatible: true})
+			case !slices.Contains(is, member):
+				changes = append(changes, apidiff.Change{Message: name + "." + member + ": removed"})
+			}
+		}
+	}
+	return changes
+}
+
+// listInternalMembers returns the exported fields and methods; nil unless o is an exported alias of an internal type.
+func listInternalMembers(o types.Object) []string {
+	alias, _ := o.(*types.TypeName)
+	if alias == nil || !alias.Exported() {
+		return nil
+	}
+	named, _ := types.Unalias(alias.Type()).(*types.Named)
+	if named == nil || named.Obj().Pkg() == nil || !isInternal(named.Obj().Pkg().Path()) {
+		return nil
+	}
+	names := []string{}
+	for method := range types.NewMethodSet(types.NewPointer(named)).Methods() {
+		names = append(names, method.Obj().Name())
+	}
+	if fields, ok := named.Underlying().(*types.Struct); ok {
+		for field := range fields.Fields() {
+			names = append(names, field.Name())
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !token.IsExported(name) })
 }
 
 // compareAdditions holds that each new exported name was a decision.
