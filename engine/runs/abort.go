@@ -80,6 +80,9 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if end.Failure == nil && len(m.owing) > 0 { // the status stays: it says that the run is closed
 		end.Failure = &Failure{Cause: "the run is closed, but its rescue tasks did not finish", Owing: m.owing}
 	}
+	if errors.Is(out.Err, ErrCleanupSkipped) {
+		end.Diagnostics = engine.Diagnostics{{Severity: engine.Error, Code: outcome.CodeEffect, Summary: "Cleanup skipped", Detail: out.Failure.Cause}}
+	}
 	end.CarryOver = m.listCarryOver()
 	m.emit(end)
 	return out
