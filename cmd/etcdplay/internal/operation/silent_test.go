@@ -73,9 +73,9 @@ func TestSilentMemberReturns(t *testing.T) {
 		{"before its stop", "task.stop", onSpare[:1]},
 		{"before its removal", "task.old", onSpare},
 	} {
-		b, line := bindFar(t, box, "replace-member", c.vars...)
+		_, line := bindFar(t, box, "replace-member", c.vars...)
 		line.settle()
-		b, _ = bindFar(t, box, "replace-member", c.vars...) // without connections
+		b, _ := bindFar(t, box, "replace-member", c.vars...) // without connections
 		var isBack atomic.Bool
 		env := dropUntil(b, &isBack)
 		env.Emit = func(e runs.Event) {
