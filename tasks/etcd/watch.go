@@ -61,10 +61,11 @@ func (w *membersWatch) look(ctx context.Context, l engine.Look) (all engine.Head
 	}
 	leader := readLeaderView(ctx, acc, &c)
 	for _, seen := range lists.MapParallel(awaited, func(m *watchedMember) engine.Headway { return m.look(ctx, l, leader) }) {
-		seen.Advanced = seen.Advanced || all.Advanced
-		if all.Advanced = seen.Advanced; all.Text == "" {
+		hasAdvanced := all.Advanced || seen.Advanced
+		if all.Text == "" { // the first member with a text is shown
 			all = seen
 		}
+		all.Advanced = hasAdvanced
 	}
 	counter := memo.Shared[runAdvances](l.Kept)
 	if all.Advanced {

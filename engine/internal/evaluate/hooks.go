@@ -29,7 +29,9 @@ func FindInterrupted(p *engine.Program, c *world.Cluster, host string, v world.V
 		return v.Interrupts
 	}
 	mayServe := func(m world.Member) bool {
-		return !m.Learner && (m.Health == world.Healthy || m.Standing == world.Leaderless || m.Silent || m.Refused || m.Hidden)
+		answers := m.Health == world.Healthy || m.Standing == world.Leaderless
+		cannotBeAsked := m.Silent || m.Refused || m.Hidden
+		return !m.Learner && (answers || cannotBeAsked)
 	}
 	if m := c.OnHost(host); c.Known && m != nil {
 		if mayServe(*m) {
