@@ -65,7 +65,7 @@ const toolKey = "a tool: "
 
 // kills reports whether the case needs the program that can be killed at chosen points.
 func (c testCase) kills() bool {
-	byPackage := slices.Contains([]string{"killtest", "fleettest", "recordtest"}, path.Base(c.dir))
+	byPackage := slices.Contains([]string{"killtest", "fleettest", "recordtest", "resumetest"}, path.Base(c.dir))
 	bySubject := slices.Contains([]string{"kubeadm", "containers", "proofs", "bare-hosts"}, c.subject)
 	return byPackage || bySubject || c.test == "TestLabLifeFromBareHosts"
 }

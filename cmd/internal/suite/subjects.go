@@ -105,6 +105,7 @@ var groups = []group{
 	{subject: "fleets", pkg: "fleettest", tools: []string{"temporal"}},
 
 	{subject: "kills", target: "kills-engine", weight: 2},
+	{subject: "kills", pkg: "resumetest", search: 1},
 	{subject: "kills", pkg: "killtest", list: variants(2), search: 3, tools: sandboxTools},
 	{subject: "failures", pkg: "scripttest", tests: "TestFailures/", search: 1, limit: time.Hour, tools: sandboxTools},
 	{subject: "matrix", pkg: "scripttest", tests: "TestLayoutUpgrades", list: variants(4), tools: sandboxTools},

@@ -1,0 +1,200 @@
+package resumetest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
+)
+
+// operator runs one playbook without a terminal, and answers questions only with flags that etcdplay has printed.
+type operator struct {
+	t          *testing.T
+	site       *site
+	random     *rand.Rand
+	playbook   playbook
+	transcript strings.Builder
+	answers    []answer
+
+	// These describe the uninterrupted run.
+	want   result
+	gates  []gate
+	points []string // empty without the build tag faultinject
+}
+
+// exit is the end of one command.
+type exit struct {
+	code   int
+	output string
+}
+
+const (
+	killedCode  = -1
+	unknownCode = 5
+)
+
+// answer is a flag of resume, and the address of the task that it is about.
+type answer struct{ flag, address string }
+
+const (
+	assumeDone      = "--assume-done"
+	runAgain        = "--run-again"
+	acceptNewResult = "--accept-new-result"
+)
+
+var (
+	advisedAnswer = regexp.MustCompile(`(` + assumeDone + `|` + runAgain + `|` + acceptNewResult + `)\s+(?:'([^']+)'|([\w./-]*\w))`)
+	taskName      = regexp.MustCompile(`.*task\.(\w+)`)
+	roundKey      = regexp.MustCompile(`\["([^"]*)"\]`)
+)
+
+// stepOf returns the step of a task's address: n002.p.a for task.n001["p"]/task.n002["a"].
+func stepOf(address string) string {
+	name := taskName.FindStringSubmatch(address)
+	if name == nil {
+		return ""
+	}
+	step := name[1]
+	for _, key := range roundKey.FindAllStringSubmatch(address, -1) {
+		step += "." + key[1]
+	}
+	return step
+}
+
+func (o *operator) note(format string, args ...any) { fmt.Fprintf(&o.transcript, format+"\n", args...) }
+
+// describe returns the playbook's files, and the commands with their output.
+func (o *operator) describe() string {
+	text := ""
+	for _, name := range slices.Sorted(maps.Keys(o.playbook.files)) {
+		text += "-- " + name + " --\n" + o.playbook.files[name]
+	}
+	return text + "-- hooks of the inventory --\n" + o.playbook.hooks + "-- commands --\n" + o.transcript.String()
+}
+
+// etcdplay runs a command with further environment variables, and checks that it has shown and stored no secret.
+func (o *operator) etcdplay(env []string, args ...string) exit {
+	ctx, cancel := context.WithTimeout(o.t.Context(), rig.Scale(time.Minute))
+	defer cancel()
+	// The shell writes the process ID before any step can need it.
+	cmd := exec.CommandContext(ctx, "/bin/sh", append([]string{"-c", `echo $$ >control/pid; exec "$0" "$@"`, o.site.program}, args...)...)
+	cmd.Dir = o.site.dir
+	cmd.Env = append(o.site.environment(), env...)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		o.t.Fatal(err)
+	}
+	end := exit{code: cmd.ProcessState.ExitCode(), output: string(out)}
+	o.note("$ %s", strings.Join(slices.Concat(env, []string{"etcdplay"}, args), " "))
+	if args[0] != "report" || end.code != 0 {
+		o.note("%s[%s]", out, cmd.ProcessState)
+	}
+	must(o.t, ctx.Err())
+	o.unhide()
+	o.checkSecrets(args[0], end.output)
+	return end
+}
+
+func (o *operator) succeed(args ...string) string {
+	end := o.etcdplay(nil, args...)
+	if end.code != 0 {
+		o.t.Fatalf("%s exited with code %d", args[0], end.code)
+	}
+	return end.output
+}
+
+func (o *operator) playbookArgs() []string {
+	return slices.Concat([]string{o.playbook.main, "--var", "member=demo-etcd-2"}, o.playbook.secretVars)
+}
+
+func (o *operator) run(env ...string) exit {
+	return o.etcdplay(env, append([]string{"run", "--yes"}, o.playbookArgs()...)...)
+}
+
+// runIntoFault runs the playbook, sometimes from a saved plan. A fault must be armed.
+func (o *operator) runIntoFault() {
+	if o.random.IntN(3) == 0 {
+		o.succeed(append([]string{"plan", "--out", "state/saved.plan", "--html", "state/plan.html"}, o.playbookArgs()...)...)
+		o.etcdplay(nil, append([]string{"run", "--yes", "state/saved.plan"}, o.playbook.secretVars...)...)
+	} else {
+		o.run()
+	}
+	if len(o.listApplied()) == 0 {
+		o.t.Fatal("the run ended before it reached the fault")
+	}
+}
+
+// resume resumes until the run succeeds. Only a further fault or a new question may stop it.
+func (o *operator) resume(flags ...string) {
+	const mostResumes = 30
+	var given []answer
+	for range mostResumes {
+		args := slices.Concat([]string{"resume", "--yes"}, flags, o.playbook.secretVars)
+		for _, a := range given {
+			args = append(args, a.flag, a.address)
+		}
+		faults := len(o.listApplied())
+		end := o.etcdplay(nil, args...)
+		if end.code == 0 {
+			return
+		}
+		if len(o.listApplied()) > faults {
+			given = nil
+			continue
+		}
+		advised := o.chooseAdvice(end.output)
+		if len(advised) == 0 || slices.Equal(advised, given) {
+			o.t.Fatalf("resume exited with code %d, and advised no new answer", end.code)
+		}
+		given = advised
+		o.answers = append(o.answers, advised...)
+	}
+	o.t.Fatalf("the advice has not finished the run after %d resumes", mostResumes)
+}
+
+// chooseAdvice returns one printed answer for each task. It declares a task done whenever that is offered and true.
+func (o *operator) chooseAdvice(output string) []answer {
+	var chosen []answer
+	for _, match := range advisedAnswer.FindAllStringSubmatch(output, -1) {
+		a := answer{flag: match[1], address: match[2] + match[3]}
+		step := stepOf(a.address)
+		isUntrue := a.flag == assumeDone && !o.hasTakenEffect(step)
+		if step == "" || isUntrue {
+			continue
+		}
+		earlier := slices.IndexFunc(chosen, func(c answer) bool { return c.address == a.address })
+		if earlier < 0 {
+			chosen = append(chosen, a)
+		} else if a.flag == assumeDone {
+			chosen[earlier] = a
+		}
+	}
+	return chosen
+}
+
+// hasTakenEffect reports whether the last attempt of a step got past its effect.
+func (o *operator) hasTakenEffect(step string) bool {
+	for _, g := range slices.Backward(o.readTrace()) {
+		if g.step == step {
+			return g.side == "after"
+		}
+	}
+	return false
+}
+
+func (o *operator) abort() exit {
+	runs, err := os.ReadDir(o.site.path("state/etcdplay/runs"))
+	if len(runs) != 1 {
+		o.t.Fatalf("got %d runs, want 1 (error: %v)", len(runs), err)
+	}
+	return o.etcdplay(nil, append([]string{"abort", runs[0].Name(), "--yes"}, o.playbook.secretVars...)...)
+}

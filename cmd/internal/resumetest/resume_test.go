@@ -1,0 +1,141 @@
+// Package resumetest generates playbooks, stops their runs, and checks that each run can be resumed or aborted.
+// It uses only the command line, and must not know the format of a run journal.
+package resumetest
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
+	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
+)
+
+func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
+
+// TestGenerated stops runs from within their commands and requests, so it needs no special build.
+func TestGenerated(t *testing.T) {
+	trySeeds(t, 12, resumeAfterKill, resumeAfterFailure, resumeAfterSeveralFaults, resumeAfterKill, resumeAfterTypo, abortAfterFault)
+}
+
+// TestKillPoints kills runs at the engine's own kill points: around every change, and within writes to the run journal.
+func TestKillPoints(t *testing.T) {
+	conntest.SkipSlow(t, "needs a build with kill points")
+	trySeeds(t, 200, resumeAfterKillPoint, resumeAfterKillPoint, abortAfterKillPoint)
+}
+
+// trySeeds generates a playbook for each of count consecutive seeds. The scenarios take turns.
+func trySeeds(t *testing.T, count int, scenarios ...func(*operator)) {
+	count, err := strconv.Atoi(cmp.Or(os.Getenv("ETCDPLAY_PLAYBOOKS"), strconv.Itoa(count)))
+	if err != nil || count < 1 {
+		t.Fatal("ETCDPLAY_PLAYBOOKS must be a positive number")
+	}
+	first, err := strconv.ParseUint(sample.Seed(), 10, 64)
+	if err != nil {
+		first = sample.Hash(sample.Seed())
+	}
+	s, test := newSite(t), t.Name()
+	for i := range uint64(count) {
+		seed := first + i
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, sample.Hash(seed)))
+			o := &operator{t: t, site: s, random: random, playbook: generate(s, random)}
+			defer func() {
+				if t.Failed() {
+					t.Logf("\n%s\nTo repeat: ETCDPLAY_SLOW=%s ETCDPLAY_SEED=%d ETCDPLAY_PLAYBOOKS=1 go test ./cmd/internal/resumetest -run %s",
+						o.describe(), os.Getenv("ETCDPLAY_SLOW"), seed, test)
+				}
+			}()
+			runUninterrupted(o)
+			s.install(t, o.playbook)
+			scenarios[seed%uint64(len(scenarios))](o)
+			o.succeed("report", "--html", "state/report.html")
+		})
+	}
+}
+
+func runUninterrupted(o *operator) {
+	o.site.install(o.t, o.playbook)
+	if end := o.run("ETCDPLAY_KILL_COUNT=control/points"); end.code != 0 {
+		o.t.Fatalf("the uninterrupted run exited with code %d", end.code)
+	}
+	o.want = o.readResult()
+	o.gates = o.readTrace()
+	o.points = o.site.readLines(o.t, "control/points")
+	o.transcript.Reset()
+}
+
+func resumeAfterKill(o *operator) {
+	o.armAnywhere(kill)
+	runAndResume(o)
+}
+
+func resumeAfterFailure(o *operator) {
+	o.armAnywhere(pick(o.random, []string{fail, fail, hide}))
+	runAndResume(o)
+}
+
+// resumeAfterSeveralFaults also stops the resume, or the rescue after the first fault.
+func resumeAfterSeveralFaults(o *operator) {
+	o.armAnywhere(fail)
+	o.armAnywhere(kill)
+	if len(o.playbook.rescues) > 0 {
+		o.arm(kill, gate{side: "before", step: pick(o.random, o.playbook.rescues)})
+	}
+	runAndResume(o)
+}
+
+func runAndResume(o *operator) {
+	o.runIntoFault()
+	if o.random.IntN(3) > 0 {
+		o.rotateSecrets()
+	}
+	o.resume()
+	o.checkResumed()
+}
+
+func resumeAfterTypo(o *operator) {
+	correct := o.misspell()
+	if end := o.run(); end.code != 1 {
+		o.t.Fatalf("the run with a typo exited with code %d, want 1", end.code)
+	}
+	correct()
+	o.resume("--accept-changes")
+	o.checkResumed()
+}
+
+func abortAfterFault(o *operator) {
+	o.armAnywhere(pick(o.random, []string{kill, fail}))
+	o.runIntoFault()
+	o.checkAborted(o.abort())
+}
+
+func resumeAfterKillPoint(o *operator) {
+	runIntoKillPoint(o)
+	o.resume()
+	o.checkResumed()
+}
+
+func abortAfterKillPoint(o *operator) {
+	runIntoKillPoint(o)
+	o.checkAborted(o.abort())
+}
+
+func runIntoKillPoint(o *operator) {
+	const beforeJournal = 2 // a kill at the first two points leaves no run
+	at := beforeJournal + 1 + o.random.IntN(len(o.points)-beforeJournal)
+	if end := o.run("ETCDPLAY_KILL_COUNT=control/points", fmt.Sprint("ETCDPLAY_KILL_AT=", at)); end.code != killedCode {
+		o.t.Fatalf("the run exited with code %d before kill point %d", end.code, at)
+	}
+	point := o.site.readLines(o.t, "control/points")[at-1]
+	o.note("# fault: kill at %s", point)
+	isRecordedAsDone := strings.HasPrefix(point, "P7 ")
+	if !isRecordedAsDone {
+		o.site.write(o.t, "control/applied", kill+" "+stepOf(point)+"\n")
+	}
+}
