@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -54,10 +55,11 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts,
 	}
 	plan.Headline = runs.Headline{Text: w.scrub.String(p.Headline.Text), WayBack: w.scrub.String(p.Headline.WayBack), Loses: w.scrub.String(p.Headline.Loses)}
-	plan.Invocation.Vars = lists.Map(o.Invocation.Vars, w.scrub.Known) // they are used again, so only what is certainly a secret is removed
+	// The values are used again, so only what is certainly a secret is removed.
+	plan.Invocation.Vars = lists.Map(o.Invocation.Vars, func(v string) string { return redact.Own(w.scrub, v) })
 	for _, in := range pr.Inputs {
 		sensitive := in.Sensitive || in.Value.ContainsMarked()
-		v, err := w.value(markIf(sensitive, in.Value))
+		v, err := encodeValue(redact.MarkResults(w.scrub, nil, markIf(sensitive, in.Value)))
 		if err != nil {
 			return Plan{}, fmt.Errorf("variable %s: %w", in.Name, err)
 		}
@@ -66,7 +68,7 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 	always, stops := describeStops(p)
 	plan.IfStopped = w.scrub.String(always)
 	for i := range p.Entries {
-		s, err := w.step(&p.Entries[i])
+		s, err := w.step(p.Entries[i])
 		if err != nil {
 			return Plan{}, fmt.Errorf("%s: %w", p.Entries[i].Address, err)
 		}
@@ -77,7 +79,7 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		plan.Steps = append(plan.Steps, s)
 	}
 	for _, out := range p.Outputs {
-		v, err := w.value(markIf(out.Sensitive, out.Value))
+		v, err := encodeValue(redact.MarkOutput(w.scrub, markIf(out.Sensitive, out.Value)))
 		if err != nil {
 			return Plan{}, fmt.Errorf("output %s: %w", out.Name, err)
 		}
@@ -125,7 +127,8 @@ func newCluster(name string, c *world.Cluster, b world.Budget) Cluster {
 	return found
 }
 
-func (w writer) step(e *runs.Entry) (Step, error) {
+func (w writer) step(e runs.Entry) (Step, error) {
+	redact.MaskEntry(w.scrub, e.Definition, &e)
 	s := Step{
 		Kind: e.Kind, Depth: e.Depth, Number: e.Number, Address: e.Address, Name: e.Name, Place: e.Place, Type: e.Type,
 		Effect: e.Effect, Role: e.Role, Host: e.Host, Perhaps: e.Perhaps, Parallel: e.Parallel, Skipped: e.Skipped, Needed: e.Needed, ByModel: e.ByModel,
@@ -153,10 +156,10 @@ func (w writer) step(e *runs.Entry) (Step, error) {
 		s.Rules = append(s.Rules, c)
 	}
 	var err error
-	if s.Args, err = w.value(withoutNulls(e.Args)); err != nil {
+	if s.Args, err = encodeValue(redact.MarkArguments(w.scrub, e.Definition, withoutNulls(e.Args))); err != nil {
 		return Step{}, err
 	}
-	s.Results, err = w.value(withoutNulls(e.Results))
+	s.Results, err = encodeValue(redact.MarkResults(w.scrub, e.Definition, withoutNulls(e.Results)))
 	return s, err
 }
 
@@ -172,12 +175,12 @@ func withoutNulls(v cty.Value) cty.Value {
 	return cty.ObjectVal(attrs).WithMarks(marks)
 }
 
-// value encodes v, nil if there is none, without what is sensitive or not known.
-func (w writer) value(v cty.Value) (*Value, error) {
+// encodeValue encodes v, nil if there is none, without what is sensitive or not known.
+func encodeValue(v cty.Value) (*Value, error) {
 	if v == cty.NilVal {
 		return nil, nil
 	}
-	plain, marks := w.scrub.MarkSecrets(v).UnmarkDeepWithPaths()
+	plain, marks := v.UnmarkDeepWithPaths()
 	out := &Value{}
 	if len(marks) > 0 {
 		whole := plain

@@ -3,7 +3,6 @@ package runs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -17,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -82,6 +82,7 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 	var last error               // of the attempt before
 	for x.attempt = 1; ; x.attempt++ {
 		v, advance, err := x.attemptOnce(ctx)
+		err = redact.Error(x.scrub, x.t.Type, err)
 		if err == nil && x.t.Type.Waits(x.plain) {
 			if err = x.t.Type.Await(x.plain, v); errors.Is(err, engine.ErrStop) {
 				return cty.NilVal, err
@@ -398,7 +399,7 @@ func (x *taskRun) planNow(state engine.State) (engine.Planned, cty.Value) {
 // recordIntent writes to disk what is about to be done, with everything that is needed
 // to find out later whether it took effect.
 func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget world.Budget) error {
-	args, err := journal.Encode(x.scrub.MarkSecrets(x.args))
+	args, err := journal.Encode(redact.MarkArguments(x.scrub, x.t.Type, x.args))
 	if err != nil {
 		return fmt.Errorf("its arguments cannot be recorded: %w", err)
 	}
@@ -409,7 +410,7 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 	line := history.IntentLine{
 		T: "intent", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Attempt: x.attempt, Args: args, Probe: x.probe.Host,
-		State: json.RawMessage(ScrubJSON(string(raw), x.scrub.String)), Verdict: verdict, Budget: budget, At: x.env.now(),
+		State: redact.State(x.scrub, x.t.Type, raw), Verdict: verdict, Budget: budget, At: x.env.now(),
 	}
 	killPoint("P1 " + x.address)
 	tearPoint("P2 "+x.address, func() { _ = x.journal.Tear(line) })

@@ -22,6 +22,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -144,9 +145,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 	if scrub == nil {
 		scrub = &Scrubber{}
 	}
-	for _, in := range p.Inputs {
-		scrub.AddValue(in.Value)
-	}
+	redact.AddProgram(scrub, p)
 	for _, h := range p.Hooks {
 		for _, in := range h.Inputs {
 			scrub.AddValue(in.Value)

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
@@ -48,12 +49,13 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 		name = x.address
 	}
 	x.emit(x.newEvent(TaskStart, func(e *Event) {
-		e.Message = planned.Summary
 		e.Entry = &Entry{
 			Kind: kind, Address: x.address, Name: name, Type: x.t.Type.Name,
 			Effect: x.effect, Role: x.t.Type.Role, Host: x.host, Place: x.place, Needed: planned.Needed,
 			Summary: planned.Summary, Action: planned.Action, Details: planner.MaskDetails(planned.Details), Diff: planned.Diff, Diffs: planned.Diffs, Args: x.args,
 		}
+		redact.MaskEntry(x.scrub, x.t.Type, e.Entry)
+		e.Message = e.Entry.Summary
 	}))
 }
 
@@ -114,7 +116,7 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 
 // recordDone records the task's end. The task is reported as done only after that.
 func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, members *history.MembersLine) error {
-	v, err := journal.Encode(x.scrub.MarkSecrets(results))
+	v, err := journal.Encode(redact.MarkResults(x.scrub, x.t.Type, results))
 	if err != nil {
 		return fmt.Errorf("its results cannot be recorded: %w", err)
 	}
@@ -200,7 +202,7 @@ func (x *taskRun) emitDone(before, after *world.Budget) {
 func (x *taskRun) recordFailure(effect history.FailEffect, cause error, members *history.MembersLine) error {
 	return x.record(history.FailLine{
 		T: "fail", Task: x.address, Host: x.host, Effect: effect,
-		Message: x.scrub.String(prose.OneLine(cause.Error())), Members: members, At: x.env.now(),
+		Message: x.scrub.String(prose.OneLine(redact.Error(x.scrub, x.t.Type, cause).Error())), Members: members, At: x.env.now(),
 	})
 }
 
@@ -222,7 +224,7 @@ func (r *runner) format(v cty.Value) string {
 	if err != nil {
 		return v.Type().FriendlyName()
 	}
-	text := r.scrub.String(plainSigns.Replace(string(b)))
+	text := r.scrub.String(redact.Derived(r.scrub, plainSigns.Replace(string(b))))
 	if runes := []rune(text); len(runes) > 120 {
 		text = string(runes[:120]) + "…"
 	}

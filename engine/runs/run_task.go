@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -151,7 +152,7 @@ func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r evaluate.
 // called playbook stays that task's.
 func (x *taskRun) reportFailure(err error) error {
 	te := (*taskError)(nil)
-	err = x.preferLostLease(err)
+	err = redact.Error(x.scrub, x.t.Type, x.preferLostLease(err))
 	if !errors.As(err, &te) || x.t.Call == nil {
 		te = &taskError{task: x.t, address: x.address, host: x.host, err: err}
 		errors.As(err, &te.ds)

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -106,6 +107,7 @@ func (r *runner) emit(e Event) {
 	defer r.mu.Unlock()
 	e.Time, e.RunID = r.env.now(), r.env.Identity.ID
 	e.Message = r.scrub.String(e.Message)
+	e.Outputs = redact.MaskOutputs(r.scrub, e.Outputs)
 	e.Diagnostics = scrubDiagnostics(r.scrub, e.Diagnostics)
 	r.env.Emit(e)
 }
@@ -313,7 +315,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed time.Duration, now time.Time) error {
 	line := history.EndLine{T: "end", State: state, Exposed: exposed, Outage: r.exposure.Outage.End(now), At: now}
 	if outputs != nil {
-		v, err := journal.Encode(r.scrub.MarkSecrets(cty.ObjectVal(outputs)))
+		v, err := journal.Encode(redact.MarkOutput(r.scrub, cty.ObjectVal(outputs)))
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,7 @@
 // Package redact removes secrets from texts and values. It knows the forms that a secret may take, and where a plan
 // has some. It must not know where a text goes.
+//
+// ordinary.go has the rules for a secret that is also an ordinary word, such as the password "etcd".
 package redact
 
 import (
@@ -32,11 +34,12 @@ const minSecret = 4
 // package secret. The zero Scrubber knows no secret. It may be used from
 // several goroutines.
 type Scrubber struct {
-	mu       sync.RWMutex
-	known    map[string]bool
-	replacer *strings.Replacer
-	byLine   *strings.Replacer // the same, but it leaves the line break at the end of a secret
-	longest  int
+	mu        sync.RWMutex
+	known     map[string]string // each form, with the secret that can be read in it; "" for an encoded form
+	names     map[string]bool   // see AddNames
+	echoed    map[string]bool   // see noteEchoes
+	replacers replacers
+	longest   int
 }
 
 // Add adds a secret to remove. It ignores secrets of fewer than four bytes. If a secret has
@@ -50,25 +53,68 @@ func (s *Scrubber) Add(text string) {
 			s.add(line)
 		}
 	}
-	if len(s.known) == before {
-		return
+	if len(s.known) != before {
+		s.rebuild()
 	}
-	// The replacer takes the first match, so longer forms come first.
+}
+
+// rebuild makes the replacers from the secrets and the public names. The caller holds the lock.
+func (s *Scrubber) rebuild() {
+	// A replacer takes the first match, so longer forms come first.
 	forms := slices.SortedFunc(maps.Keys(s.known), func(a, b string) int {
 		return cmp.Or(len(b)-len(a), strings.Compare(a, b))
 	})
-	var pairs, lines []string
+	var all, strong, simple, ordinary []string
 	for _, f := range forms {
-		pairs = append(pairs, f, secret.Masked)
-		lines = append(lines, f, secret.Masked+f[len(strings.TrimRight(f, "\n")):])
+		s.longest = max(s.longest, len(f))
+		all = append(all, f, secret.Masked)
+		pair := []string{f, secret.Masked + f[len(strings.TrimRight(f, "\n")):]}
+		switch s.classify(s.known[f]) {
+		case strongSecret:
+			strong = append(strong, pair...)
+		case simpleSecret:
+			simple = append(simple, pair...)
+			ordinary = append(ordinary, pair...)
+		case publicSecret:
+			ordinary = append(ordinary, pair...)
+		}
 	}
-	s.byLine = strings.NewReplacer(lines...)
-	s.replacer, s.longest = strings.NewReplacer(pairs...), len(forms[0])
+	s.replacers = replacers{all: newReplacer(all), strong: newReplacer(strong), simple: newReplacer(simple), ordinary: newReplacer(ordinary)}
+}
+
+// replacers mask the secrets of each class. Except for all, they leave the line break at the end of a secret.
+type replacers struct{ all, strong, simple, ordinary replacer }
+
+// replacer masks some secrets. The zero replacer masks none.
+type replacer struct{ pairs *strings.Replacer }
+
+func newReplacer(pairs []string) replacer {
+	if len(pairs) == 0 {
+		return replacer{}
+	}
+	return replacer{strings.NewReplacer(pairs...)}
+}
+
+func (r replacer) mask(text string) string {
+	if r.pairs == nil {
+		return text
+	}
+	return r.pairs.Replace(text)
+}
+
+// current returns the replacers of s, which may be nil.
+func (s *Scrubber) current() replacers {
+	if s == nil {
+		return replacers{}
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.replacers
 }
 
 func (s *Scrubber) add(text string) {
 	if s.known == nil {
-		s.known = map[string]bool{}
+		s.known = map[string]string{}
 	}
 	inJSON, _ := json.Marshal(text) // a string always has a JSON form
 	forms := []string{
@@ -85,9 +131,12 @@ func (s *Scrubber) add(text string) {
 		conn.HashText(text),
 		conn.HashText(text + "\n"), // of a file that has it
 	}
+	plain := strings.TrimSpace(text)
 	for _, f := range forms {
-		if len(f) >= minSecret {
-			s.known[f] = true
+		if strings.HasPrefix(strings.TrimSpace(f), plain) {
+			s.known[f] = plain
+		} else {
+			s.known[f] = ""
 		}
 	}
 }
@@ -114,6 +163,7 @@ func (s *Scrubber) AddResults(t *engine.Type, results cty.Value) {
 		s.AddValue(results)
 		return
 	}
+	s.noteEchoes(t, results)
 	for name, v := range results.AsValueMap() {
 		isOrdinaryMap := func(r engine.Result) bool { return r.Name == name && r.Type.IsMapType() && !r.Sensitive }
 		if v.IsMarked() && slices.ContainsFunc(t.Results, isOrdinaryMap) {
@@ -130,6 +180,7 @@ func (s *Scrubber) AddInput(in engine.Input) {
 		in.Value = in.Value.Mark(engine.Sensitive)
 	}
 	s.AddValue(in.Value)
+	s.addShort(in.Value)
 	if in.Undeclared {
 		s.addAll(engine.SecretsIn(in.Value))
 	}
@@ -137,9 +188,7 @@ func (s *Scrubber) AddInput(in engine.Input) {
 
 // AddPlan adds every secret of a plan, since a summary or a diff may quote one.
 func (s *Scrubber) AddPlan(p *planner.Plan) {
-	for _, in := range p.Program.Inputs {
-		s.AddInput(in)
-	}
+	AddProgram(s, p.Program)
 	for _, e := range p.Entries {
 		s.AddValue(e.Args)
 		s.AddResults(e.Definition, e.Results)
@@ -180,13 +229,21 @@ func (s *Scrubber) addMarked(v cty.Value, within bool) {
 // MarkSecrets returns v with every string marked that contains a secret, so that journals and
 // saved plans leave it out even if the mark was lost on the way.
 func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
+	return markStrings(v, func(_ cty.Path, text string) string { return s.Known(text) })
+}
+
+// markStrings marks the strings that mask changes, and those that look like a secret.
+func markStrings(v cty.Value, mask func(cty.Path, string) string) cty.Value {
+	if v == cty.NilVal {
+		return v
+	}
 	plain, marks := v.UnmarkDeepWithPaths()
 	_ = cty.Walk(plain, func(p cty.Path, e cty.Value) (bool, error) { // its function returns no error
 		if e.Type() != cty.String || !e.IsKnown() || e.IsNull() {
 			return true, nil
 		}
 		text := e.AsString()
-		containsSecret := s.Known(text) != text || secret.InFile(text)
+		containsSecret := mask(p, text) != text || secret.InFile(text)
 		if containsSecret || (text != "" && engine.NamesSecret(plain, p)) {
 			marks = append(marks, cty.PathValueMarks{Path: p.Copy(), Marks: cty.NewValueMarks(engine.Sensitive)})
 		}
@@ -195,31 +252,12 @@ func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
 	return plain.MarkWithPaths(marks)
 }
 
-// String returns text without the secrets that were added, and without what looks like one.
-func (s *Scrubber) String(text string) string {
-	if s != nil {
-		s.mu.RLock()
-		if s.byLine != nil {
-			text = s.byLine.Replace(text)
-		}
-		s.mu.RUnlock()
-	}
-	return secret.Mask(text)
-}
+// String returns text without the secrets that were added, and without what looks like one. After AddNames, it is for
+// etcdplay's own text, and leaves the names and words in which a secret only happens to occur.
+func (s *Scrubber) String(text string) string { return secret.Mask(Own(s, text)) }
 
-// Known returns text without the secrets that were added.
-func (s *Scrubber) Known(text string) string {
-	if s == nil {
-		return text
-	}
-	s.mu.RLock()
-	r := s.replacer
-	s.mu.RUnlock()
-	if r == nil {
-		return text
-	}
-	return r.Replace(text)
-}
+// Known returns text without the secrets that were added, wherever they occur.
+func (s *Scrubber) Known(text string) string { return s.current().all.mask(text) }
 
 // Writer returns a writer that removes secrets from what it writes to w, also if a secret is
 // split over several writes: it holds back the end of the text while a secret may begin

@@ -97,7 +97,7 @@ func (op *Operation) planNew(ctx context.Context, progress func(runs.Event)) (*P
 			return nil, err
 		}
 	}
-	op.Scrub.AddPlan(plan)
+	op.Scrub.MaskPlan(plan)
 	if len(plan.Failed) > 0 {
 		if op.Saved != nil { // the plan ends where the run would fail, so its steps cannot be compared
 			err = refuseDifferences(&op.Saved.Plan, planfile.CompareWorlds(&op.Saved.Plan, &p.File.Plan))
@@ -164,7 +164,7 @@ func (op *Operation) planRest(ctx context.Context, progress func(runs.Event)) (*
 	if err != nil {
 		return nil, err
 	}
-	op.Scrub.AddPlan(rest)
+	op.Scrub.MaskPlan(rest)
 	return &Plan{Plan: rest}, nil
 }
 

@@ -77,7 +77,7 @@ func whyRefused(ctx context.Context, s site.Site, src Source, pool *hosts.Pool) 
 	if err != nil {
 		return b.Scrub.String(describeErrors(exit.Diagnose(err).Findings))
 	}
-	b.Scrub.AddPlan(plan)
+	b.Scrub.MaskPlan(plan)
 	return b.Scrub.String(describeErrors(plan.Failed))
 }
 

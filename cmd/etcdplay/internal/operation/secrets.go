@@ -20,6 +20,7 @@ func (b *Binding) separateSecrets() {
 			b.Invocation.Vars = append(b.Invocation.Vars, b.values.Vars[i])
 		}
 	}
+	b.Scrub.AddNames(b.Program.Cluster, b.Program.Hosts, b.state, b.Invocation.Dir, b.Invocation.Inventory)
 	b.scrubHookValues()
 	// If it cannot be read, the first task that needs it reports that.
 	if password, err := etcd.Password(b.Program.Cluster.Auth); err == nil {
