@@ -1,6 +1,15 @@
 package conn
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
+
+// IsPortRefused reports whether a dial has failed with "connection refused". It compares the text, because sshd
+// sends nothing else about a forwarded connection.
+func IsPortRefused(err error) bool {
+	return err != nil && strings.Contains(strings.ToLower(err.Error()), "connection refused")
+}
 
 // NoRouteError says that the sshd of a member's host prohibits forwarding, and that no other route leads to the
 // member's address. It wraps ErrNoForwarding.

@@ -213,9 +213,7 @@ func (r *overwriteRisk) keepCopy(ctx context.Context, h engine.Hands, a unitArgs
 		return r.existing, nil
 	}
 	h.Say("copying the data to %s", r.copy.path)
-	if h.Extend != nil {
-		h.Extend(progress.AtSlowRate(r.copy.size))
-	}
+	progress.Allow(h.Look, r.copy.size)
 	err := r.copy.write(ctx, h.Host) // before any stop, which would wake a frozen process
 	if errors.Is(err, errDataInUse) {
 		err = r.stopAndCopy(ctx, h, a)

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -78,9 +77,9 @@ func dialFirst(ctx context.Context, addr string, routes []dialer) (net.Conn, err
 	return nil, cause
 }
 
-// isPortRefused goes by the text, because sshd sends nothing else.
+// isPortRefused reports whether the member's port has refused the connection, and not the SSH port of its host.
 func isPortRefused(err error) bool {
-	return !isHostLost(err) && strings.Contains(strings.ToLower(err.Error()), "connection refused")
+	return !isHostLost(err) && conn.IsPortRefused(err)
 }
 
 // dialAround connects to a member whose host prohibits forwarding. A refused connection on a detour does not prove that

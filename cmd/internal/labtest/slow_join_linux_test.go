@@ -163,10 +163,11 @@ func abortTransfer(t *testing.T) {
 	l.narrowLink(victim, "1mbit")
 	l.killReplacement("the limit is lifted", l.isLimitLifted)
 	run := slices.Max(regexp.MustCompile(`\d{8}T\d{6}Z-\w{4}`).FindAllString(l.etcdplay(0, "runs", "--json"), -1))
-	begun := time.Now()
 	l.expectPrinted(l.etcdplay(0, "abort", run, "--yes"), "task.undo_add: run now")
-	if took := time.Since(begun); took > 2*time.Minute {
-		t.Errorf("the abort took %s, want it not to wait for the transfer", took)
+	// The rescue has moved the new member's data aside. A complete snapshot would be its largest file.
+	const largestFile = "stat -c %s /var/lib/etcd/default.failed-*/member/snap/* | sort -n | tail -n 1"
+	if size := l.readNumber(victim, largestFile); size == 0 || size >= 30_000_000 {
+		t.Errorf("the largest file in the new member's snap directory has %d bytes, want an incomplete transfer of the 30 MB", size)
 	}
 	l.expectStartLimit("9s")
 }

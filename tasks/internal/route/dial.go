@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -66,8 +65,7 @@ func (w Way) mayBeElsewhere(err error) bool {
 	if errors.Is(err, conn.ErrNoForwarding) { // any route that the host could show needs forwarding too
 		return false
 	}
-	isRefused := strings.Contains(strings.ToLower(err.Error()), "connection refused") // sshd sends only the text
-	return !isRefused || w.isAlone || engine.IsComposeService(w.setup.Unit)
+	return !conn.IsPortRefused(err) || w.isAlone || engine.IsComposeService(w.setup.Unit)
 }
 
 // Wait returns when the routes are known that Dial has to ask for first. A login can take longer than a request to etcd may.

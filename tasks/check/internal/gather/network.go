@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -135,7 +134,7 @@ func dialMembers(ctx context.Context, r conn.Reader, unit string, hosts []engine
 func mayDial(ctx context.Context, r conn.Reader, own []string) (may bool) {
 	_, _, _ = inspect.FindListener(ctx, func(ctx context.Context, address string) (net.Conn, error) { // only the errors of dials matter
 		c, err := r.Dial(ctx, address)
-		may = may || err == nil || strings.Contains(strings.ToLower(err.Error()), "connection refused") // sshd sends only the text
+		may = may || err == nil || conn.IsPortRefused(err)
 		return c, err
 	}, own, dialTimeout)
 	return may
