@@ -123,6 +123,7 @@ type taskImpl interface {
 	settle(ctx context.Context, l Look, args cty.Value, s State) (Settlement, cty.Value, error)
 	settles() bool
 	guarded() bool
+	remains(args cty.Value, before, now State, wasRescued bool) (cty.Value, bool)
 	lasting() bool
 	gone(ctx context.Context, l Look, args cty.Value) (string, error)
 	verify(ctx context.Context, l Look, args, results cty.Value) error
@@ -360,6 +361,15 @@ func (d defined[A, S, R]) lasting() bool { return d.spec.Gone != nil }
 func (d defined[A, S, R]) gone(ctx context.Context, l Look, args cty.Value) (string, error) {
 	a, _ := d.in(args)
 	return d.spec.Gone(ctx, l, a)
+}
+
+func (d defined[A, S, R]) remains(args cty.Value, before, now State, wasRescued bool) (cty.Value, bool) {
+	if d.spec.Remains == nil || !before.Known() || !now.Known() {
+		return cty.NilVal, false
+	}
+	a, _ := d.in(args)
+	r, remains := d.spec.Remains(a, d.st(before), d.st(now), wasRescued)
+	return d.out(r, nil), remains
 }
 
 func (d defined[A, S, R]) settle(ctx context.Context, l Look, args cty.Value, s State) (Settlement, cty.Value, error) {

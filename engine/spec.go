@@ -154,6 +154,11 @@ type Spec[A, S, R any] struct {
 	// that changes nothing where that state is present. Nil for any other type.
 	Gone func(ctx context.Context, l Look, a A) (string, error)
 
+	// Remains is for a change that cannot be made twice, such as a rename. When its phase begins again, Remains
+	// reports whether the change that was made from the state before is still in place now, and returns its results.
+	// The task is then not repeated. wasRescued says that a rescue has changed the host since. It may be nil.
+	Remains func(a A, before, now S, wasRescued bool) (R, bool)
+
 	// Advance applies this task's effect to the model: after Plan with the predicted
 	// results, after Apply with the real ones.
 	Advance func(host, address string, a A, r R, w *world.World)

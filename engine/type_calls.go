@@ -114,6 +114,11 @@ func (t *Type) Settle(ctx context.Context, l Look, args cty.Value, s State) (Set
 	return t.impl.settle(ctx, l, args, s)
 }
 
+// Remains reports whether a change that cannot be made twice is still in place, and returns its results. See Spec.
+func (t *Type) Remains(args cty.Value, before, now State, wasRescued bool) (cty.Value, bool) {
+	return t.impl.remains(args, before, now, wasRescued)
+}
+
 // Lasting reports whether the type's effect is a state that can be lost, and that Gone
 // can check.
 func (t *Type) Lasting() bool { return t.impl != nil && t.impl.lasting() }

@@ -41,6 +41,10 @@ var (
 	// host can show which.
 	ErrOutcomeUnknown = errors.New("outcome is unknown")
 
+	// ErrKilled is an ErrOutcomeUnknown of a program that was killed because its context ended, and of which no
+	// process is left. What the program has done until then is not known.
+	ErrKilled = fmt.Errorf("%w", ErrOutcomeUnknown)
+
 	// ErrNoForwarding says that the host's sshd prohibits forwarding a connection. It says nothing about
 	// the address that was dialled.
 	ErrNoForwarding = errors.New("the host's sshd refuses to forward connections, see its AllowTcpForwarding")

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // ErrCleanupSkipped says that Abort has closed the run without some of its rescue and always tasks.
@@ -41,7 +42,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		}
 		hooksErr = m.endHooks(ctx, err)
 	}
-	if !errors.Is(err, errAborted) {
+	if !errors.Is(err, errAborted) && !w.closeDespite(ctx, err) {
 		return m.finish(nil, err)
 	}
 	now := m.env.now()
@@ -88,36 +89,6 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	return out
 }
 
-// noteSkippedCleanup notes the tasks of rescue and always that could have changed something.
-func (p *runPhase) noteSkippedCleanup(s *engine.Scope) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, t := range slices.Concat(p.ph.Rescue, p.ph.Always) {
-		if evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) && !isSwitchedOff(t, s) {
-			p.skipped = append(p.skipped, p.prefix+"task."+t.Name)
-		}
-	}
-}
-
-// isSwitchedOff reports whether the task's when is false, whatever other tasks have done.
-func isSwitchedOff(t *engine.Task, s *engine.Scope) bool {
-	if t.When == nil || len(t.When.Tasks()) > 0 {
-		return false
-	}
-	v, ds := t.When.Eval(s)
-	holds, isKnown := evaluate.Bool(v)
-	return !ds.HasErrors() && isKnown && !holds
-}
-
-// explainSkippedCleanup returns nil if the abort has skipped no cleanup.
-func (r *runner) explainSkippedCleanup() error {
-	if len(r.skipped) == 0 {
-		return nil
-	}
-	return outcome.Errorf(ErrCleanupSkipped, "The run is closed, but these cleanup tasks were skipped: %s. It is not known whether %s has ended or taken effect. "+
-		"Check that, and then do their work manually where it applies.", strings.Join(r.skipped, ", "), strings.Join(slices.Sorted(maps.Keys(r.past.Open)), ", "))
-}
-
 // remainingWork says what the run has changed and rescue has not undone.
 func (r *runner) remainingWork() engine.Diagnostic {
 	d := engine.Diagnostic{
@@ -128,7 +99,7 @@ func (r *runner) remainingWork() engine.Diagnostic {
 	for _, address := range slices.Sorted(maps.Keys(r.past.Open)) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}
-	for _, address := range r.owing {
+	for _, address := range lists.Without(r.owing, r.skipped...) {
 		d.Notes = append(d.Notes, address+": it failed, and the change that it should undo is still in place")
 	}
 	for _, address := range r.skipped {

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
 func TestAbortNamesSkippedCleanup(t *testing.T) {
@@ -26,4 +28,51 @@ func TestAbortNamesSkippedCleanup(t *testing.T) {
 		t.Errorf("got %v, which does not tell callers that the run is closed", o.Err)
 	}
 	want(t, "effects", b.effects("undrain"), "undrain=0")
+}
+
+// lostCommand returns a command whose effect cannot be checked.
+func (b *bench) lostCommand() *engine.Task {
+	return b.typed(func(s *engine.Spec[addArgs, addState, addResults]) {
+		s.Opaque = true
+		s.Settle = func(context.Context, engine.Look, addArgs, addState) (engine.Settlement, addResults, error) {
+			return "", addResults{}, engine.ErrBlind
+		}
+	})
+}
+
+func TestAbortCleansUpOnlyAfterEndedCommand(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		cause   error
+		isDown  bool
+		codes   []int // of each abort
+		effects string
+	}{
+		{"killed", conn.ErrKilled, false, []int{ExitOK}, "undrain=1"},
+		{"may be running", conn.ErrOutcomeUnknown, false, []int{ExitUnknown}, "undrain=0"},
+		{"may be running on a silent host", conn.ErrOutcomeUnknown, true, []int{ExitUnknown, ExitUnknown}, "undrain=0"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			b := newBench(t)
+			command := b.lostCommand()
+			command.On = onHost("a")
+			p := b.program(&engine.Phase{Tasks: []*engine.Task{command}, Always: []*engine.Task{b.add("undrain", "undrain")}})
+			b.site.after = func(string) error { return tc.cause }
+			wantCode(t, b.run(p), ExitUnknown)
+			b.site.after = nil
+			b.site.down["a"] = tc.isDown
+			for i, code := range tc.codes {
+				o := b.abort(p)
+				wantCode(t, o, code)
+				isLast := i == len(tc.codes)-1
+				if isClosed := b.record().State == RunAborted; isClosed != isLast {
+					t.Fatalf("abort %d: got the state %s", i+1, b.record().State)
+				}
+				if isLast && code != ExitOK && !strings.Contains(o.Failure.Cause, "skipped: task.undrain.") {
+					t.Errorf("got %q, want the name of the skipped task", o.Failure.Cause)
+				}
+			}
+			want(t, "effects", b.effects("undrain"), tc.effects)
+		})
+	}
 }

@@ -286,6 +286,12 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		x.emitStart(engine.Planned{})
 		return cty.NilVal, err
 	}
+	repeat := x.asRepeat(state)
+	if done, earlier, remains := x.past.FindRemaining(repeat); remains {
+		x.emitStart(done)
+		x.how, x.changed = Already, false
+		return earlier, nil
+	}
 	planned, predicted := x.planNow(state)
 	for _, text := range planned.Secrets {
 		x.scrub.Add(text)
@@ -300,7 +306,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if !planned.Needed && predicted.IsWhollyKnown() {
 		x.how, x.changed = Already, false
 		plain, _ := predicted.UnmarkDeep()
-		return predicted, x.verify(ctx, look, plain)
+		return x.past.WithEarlierChange(repeat, predicted), x.verify(ctx, look, plain)
 	}
 	if x.attempt == 1 {
 		if err := x.checkAgainstPlan(&predicted); err != nil {
@@ -385,6 +391,13 @@ func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engi
 	}
 	killPoint("P5 " + x.address)
 	return results, nil
+}
+
+// asRepeat describes the round, for the search for its change in an earlier attempt of its phase.
+func (x *taskRun) asRepeat(state engine.State) history.Repeat {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return history.Repeat{Task: x.t, Address: x.address, Host: x.host, Args: x.plain, State: state, FollowsCleanup: len(x.undone) > 0}
 }
 
 // planNow calls the type's Plan with the present state.

@@ -49,6 +49,8 @@ type taskError struct {
 	host    string
 	err     error
 	ds      engine.Diagnostics
+
+	wasStarted bool // its expressions were evaluated, and its time began to run
 }
 
 func (e *taskError) Error() string {

@@ -203,6 +203,7 @@ func (x *taskRun) recordFailure(effect history.FailEffect, cause error, members 
 	return x.record(history.FailLine{
 		T: "fail", Task: x.address, Host: x.host, Effect: effect,
 		Message: x.scrub.String(prose.OneLine(redact.Error(x.scrub, x.t.Type, cause).Error())), Members: members, At: x.env.now(),
+		Killed: evaluate.RunsCommand(x.t.Type) && errors.Is(cause, conn.ErrKilled) && errors.Is(cause, engine.ErrBlind),
 	})
 }
 

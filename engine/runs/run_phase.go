@@ -136,6 +136,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		p.emitEnd(outcome.StatusOf(err))
 		return err
 	}
+	err = p.judgeOpenCommands(err)
 	if !p.mayCleanUp(ctx, err) {
 		p.noteSkippedCleanup(s)
 		p.emitEnd(outcome.StatusOf(err))
@@ -237,6 +238,7 @@ func (p *runPhase) recordState(state history.PhaseState, err error) error {
 	}
 	if state == history.PhaseFailed {
 		l.Tasks = evaluate.ListRepeated(p.ph, p.prefix)
+		l.Remembers = evaluate.ListRemembered(p.ph, p.prefix)
 	}
 	if err := p.record(l); err != nil {
 		return err
@@ -320,6 +322,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 		case err != nil && evaluate.TaskMayChange(t):
 			p.incomplete = true
 			p.owing = append(p.owing, p.prefix+"task."+t.Name)
+			p.noteUnevaluated(t, err)
 			if slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID }) {
 				stuck = cmp.Or(stuck, err)
 			}

@@ -154,7 +154,7 @@ func (x *taskRun) reportFailure(err error) error {
 	te := (*taskError)(nil)
 	err = redact.Error(x.scrub, x.t.Type, x.preferLostLease(err))
 	if !errors.As(err, &te) || x.t.Call == nil {
-		te = &taskError{task: x.t, address: x.address, host: x.host, err: err}
+		te = &taskError{task: x.t, address: x.address, host: x.host, err: err, wasStarted: x.clock != nil}
 		errors.As(err, &te.ds)
 		te.ds = x.explainFailure(te)
 	}

@@ -36,6 +36,7 @@ type runner struct {
 	dir         string            // of the run
 	acceptDrift bool
 	aborting    bool
+	whySkipped  []string               // sentences about the cleanup that an abort has skipped
 	identities  []map[string]cty.Value // see noteIdentity
 	// changesAccepted: the playbook has changed since the run was begun, and the operator
 	// has accepted that.

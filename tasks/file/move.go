@@ -26,7 +26,7 @@ func Move() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost,
 		Usual: engine.Usual{Seconds: 0.06}, Aside: []string{"to"},
 		Check: checkMove, Observe: observeMove, Plan: planMove, Guard: guardMove, Apply: applyMove,
-		Settle: settleMove, Verify: verifyMove, Advance: advanceMove,
+		Settle: settleMove, Remains: remainsOfMove, Verify: verifyMove, Advance: advanceMove,
 		Footprint: footprintOfMove,
 	})
 }
@@ -206,6 +206,13 @@ func settleMove(ctx context.Context, l engine.Look, a moveArgs, before moveState
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil
+}
+
+// remainsOfMove recognizes the moved file by its inode. Later tasks may have put a new file at the old path. After
+// a rescue, that may be a copy of the old file instead, so the move does not count as done.
+func remainsOfMove(a moveArgs, before, now moveState, wasRescued bool) (moveResults, bool) {
+	mayBeCopiedBack := wasRescued && now.From.Exists
+	return a.results(before), now.To.Same(before.From) && !mayBeCopiedBack
 }
 
 func verifyMove(ctx context.Context, l engine.Look, _ moveArgs, r moveResults) error {

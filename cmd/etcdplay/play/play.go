@@ -70,7 +70,7 @@ type Request struct {
 
 	DryRun        bool // only plan: Run refuses, and no notice is sent if the plan fails
 	AcceptDrift   bool // go on although the cluster has changed since the plan, or since the run stopped
-	AcceptChanges bool // resume or abort although the playbook or a template has changed
+	AcceptChanges bool // resume or abort with the edited playbook and templates
 }
 
 // ErrDone is the error of OpenResume and OpenAbort for a run that was successful.

@@ -79,6 +79,8 @@ func (t *trial) goOn(ctx context.Context, r *runs.Record) (status runs.Status, c
 		switch {
 		case ending.Code == 0 && next[0] == "abort":
 			next = again
+		case next[0] == "abort" && ending.hasSkippedCleanup():
+			return runs.UnknownEnd, commands, "manual cleanup is needed after the abort. " + ending.cause()
 		case ending.Code == 0 && next[0] == "run" && len(next) > 1: // another playbook, which was recommended
 			next, last = []string{"resume", r.Identity.ID}, false
 		case ending.Code == 0:
@@ -121,6 +123,13 @@ func typed(args []string) string {
 		return advice.Command(args[0], "RUN")
 	}
 	return advice.Command(args...)
+}
+
+// hasSkippedCleanup reports whether an abort has closed its run without some cleanup tasks. An abort that leaves the
+// run open can have the same exit code, but says how to continue.
+func (e Ending) hasSkippedCleanup() bool {
+	isClosed := slices.ContainsFunc(e.Events, func(ev Event) bool { return ev.Failure != nil && ev.Failure.GoOn == "" })
+	return e.Code == runs.ExitUnknown && isClosed
 }
 
 // status is how a run that failed has ended.

@@ -109,22 +109,7 @@ func testCancel(t *testing.T, f Fixture) {
 	_, err := f.Host.Run(endedContext(), conn.Command{Argv: []string{"true"}})
 	wantError(t, "ended context", err, context.Canceled)
 
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() {
-		_, err := f.Host.Run(ctx, conn.Command{
-			Argv: []string{"sh", "-c", "sleep 1000 & echo $$ $! >pids.new; mv pids.new pids; wait"}, Dir: f.Dir,
-		})
-		done <- err
-	}()
-	var pids string
-	eventually(t, "running", func() bool {
-		data, err := f.Host.ReadFile(t.Context(), path.Join(f.Dir, "pids"))
-		pids = strings.TrimSpace(string(data))
-		return err == nil
-	})
-	cancel()
-	err = <-done
+	pids, err := cancelScript(t, f, "sleep 1000 & echo $$ $! >pids.new; mv pids.new pids; wait")
 	if !errors.Is(err, context.Canceled) || !errors.Is(err, conn.ErrOutcomeUnknown) {
 		t.Errorf("got %v, want an error that is both context.Canceled and ErrOutcomeUnknown", err)
 	}
@@ -134,6 +119,37 @@ func testCancel(t *testing.T, f Fixture) {
 			return f.runScript(t, `read -r _ _ state _ 2>/dev/null </proc/$1/stat && [ "$state" != Z ] && echo alive; true`, pid) == ""
 		})
 	}
+}
+
+// testSurvivor ends the context of a program whose child has left its session. The program must not count as ended.
+func testSurvivor(t *testing.T, f Fixture) {
+	if f.runScript(t, "command -v setsid; true") == "" {
+		Skip(t, "the host has no setsid")
+	}
+	pid, err := cancelScript(t, f, `setsid sh -c 'echo $$ >pids.new; mv pids.new pids; exec sleep 60' & wait`)
+	f.runScript(t, `kill "$1"; true`, pid)
+	if !errors.Is(err, conn.ErrOutcomeUnknown) || errors.Is(err, conn.ErrKilled) {
+		t.Errorf("got %v, want ErrOutcomeUnknown without ErrKilled", err)
+	}
+}
+
+// cancelScript runs a script until it has written the file pids. It returns that file's text and the script's error.
+func cancelScript(t *testing.T, f Fixture, script string) (pids string, _ error) {
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() {
+		_, err := f.Host.Run(ctx, conn.Command{
+			Argv: []string{"sh", "-c", script}, Dir: f.Dir,
+		})
+		done <- err
+	}()
+	eventually(t, "running", func() bool {
+		data, err := f.Host.ReadFile(t.Context(), path.Join(f.Dir, "pids"))
+		pids = strings.TrimSpace(string(data))
+		return err == nil
+	})
+	cancel()
+	return pids, <-done
 }
 
 func testDial(t *testing.T, f Fixture) {

@@ -82,7 +82,7 @@ func (h *Host) runChange(ctx context.Context, c change) (outcome, error) {
 		case settleErr != nil:
 			return outcome{}, fmt.Errorf("%w: %w; %w", conn.ErrOutcomeUnknown, err, settleErr)
 		case !cancelled && ctx.Err() != nil && c.isProgram:
-			return outcome{}, fmt.Errorf("%w: the program was killed: %w", conn.ErrOutcomeUnknown, context.Cause(ctx))
+			return outcome{}, fmt.Errorf("%w: the program was killed: %w", h.classifyKill(ctx, id), context.Cause(ctx))
 		case !cancelled:
 			return o, nil
 		case isLost && !c.readOnce && attempt == 0 && ctx.Err() == nil:
@@ -92,6 +92,17 @@ func (h *Host) runChange(ctx context.Context, c change) (outcome, error) {
 		}
 		return outcome{}, err
 	}
+}
+
+// classifyKill returns conn.ErrKilled if no process of a killed program is left, and else conn.ErrOutcomeUnknown.
+func (h *Host) classifyKill(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleGrace)
+	defer cancel()
+	a, err := h.runReadOnly(ctx, "survivors "+id, 64)
+	if err != nil || string(a.stdout) != "none\n" {
+		return conn.ErrOutcomeUnknown
+	}
+	return conn.ErrKilled
 }
 
 // lockWaitSeconds returns for how many seconds a change waits for others on the host.

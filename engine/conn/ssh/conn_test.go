@@ -1,9 +1,12 @@
 package ssh_test
 
 import (
+	"context"
+	"errors"
 	"os"
 	"os/user"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -31,6 +34,25 @@ func TestConnection(t *testing.T) {
 			h := open(t, c)
 			conntest.Run(t, func(t *testing.T) conntest.Fixture { return newFixture(t, h) })
 		})
+	}
+}
+
+func TestKilledProgramHasEnded(t *testing.T) {
+	t.Parallel()
+	h, dir := open(t, startServer(t).config()), t.TempDir()
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil {
+			if _, err := os.Stat(dir + "/begun"); err == nil {
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}()
+	_, err := h.Run(ctx, conn.Command{Argv: []string{"sh", "-c", ": >begun; exec sleep 600"}, Dir: dir})
+	if !errors.Is(err, conn.ErrKilled) {
+		t.Errorf("got %v, want ErrKilled", err)
 	}
 }
 

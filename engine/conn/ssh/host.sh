@@ -233,6 +233,23 @@ stop() {
 	fi
 }
 
+# survivors ID: prints "none" if no process is left in the session of the program, and
+# none has its stderr. A child survives stop in another process group, or as another user.
+survivors() {
+	I=$R/$1
+	read -r p <"$I.pid" || return
+	set +f
+	for d in /proc/[0-9]*; do
+		read -r s 2>/dev/null <"$d/stat" || continue
+		# shellcheck disable=SC2086 # the fields are state, parent, group and session
+		set -- ${s##*) }
+		[ "$1" = Z ] || [ "$4" != "$p" ] || return
+		# shellcheck disable=SC3013 # dash, bash and BusyBox have -ef
+		[ ! "$d/fd/2" -ef "$I.err" ] || return
+	done
+	[ -e "$I.err" ] && echo none
+}
+
 # turn EPOCH WAIT: locks out other changes, until a byte comes over the connection, the
 # connection ends, or 20 seconds have passed.
 turn() {

@@ -73,3 +73,8 @@ func ListRepeated(ph *engine.Phase, prefix string) (addresses []string) {
 	}
 	return addresses
 }
+
+// ListRemembered returns the addresses of the tasks whose changes a phase remembers when it begins again.
+func ListRemembered(ph *engine.Phase, prefix string) []string {
+	return ListRepeated(&engine.Phase{Tasks: ph.Tasks}, prefix)
+}

@@ -148,3 +148,16 @@ func joinHosts(done []DoneLine) (joined []DoneLine) {
 func (l DoneLine) describe() string {
 	return fmt.Sprintf("%s (%s)%s", l.Task, l.Type, prose.OnHost(l.Host))
 }
+
+// MayBeRunning reports whether the task has an open change that is not seen to have ended.
+func (f *State) MayBeRunning(task string) bool {
+	for address, open := range f.Open {
+		wasKilled := slices.ContainsFunc(f.Attempts, func(a Attempt) bool {
+			return a.Fail.Killed && a.Fail.Task == address && a.intent.At.Equal(open.At)
+		})
+		if !wasKilled && evaluate.BelongsTo(address, []string{task}) {
+			return true
+		}
+	}
+	return false
+}

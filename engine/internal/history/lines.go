@@ -79,6 +79,8 @@ type PhaseLine struct {
 	Message string     `json:"message,omitempty"` // why
 	Tasks   []string   `json:"tasks,omitempty"`   // addresses without keys
 	At      time.Time  `json:"at"`
+	// Remembers has those of Tasks whose changes the next attempt remembers. Older releases remembered none.
+	Remembers []string `json:"remembers,omitempty"`
 }
 
 // PhaseState is how far a phase has come.
@@ -143,6 +145,8 @@ type FailLine struct {
 	Message string       `json:"message"`
 	Members *MembersLine `json:"members,omitempty"` // expected after, where they changed
 	At      time.Time    `json:"at"`
+	// Killed says that the task's command was killed and is seen to have ended, although its effect is unknown.
+	Killed bool `json:"killed,omitempty"`
 }
 
 // FailEffect is what a failed attempt has left.

@@ -28,6 +28,7 @@ type State struct {
 	Phases       map[string]PhaseLine
 	Failed       map[string]failedPhase // by key, of phases that begin again
 	gone         map[string]bool        // tasks that were done, and whose effect was lost
+	earlier      map[string]Attempt     // the last change of each task in the failed attempts of its phase
 	traces       map[string]trace
 	Loops        map[string][]string
 	Answers      map[string]AnswerLine
@@ -63,7 +64,7 @@ func NewState() *State {
 		Done: map[string]DoneLine{}, Open: map[string]IntentLine{}, Phases: map[string]PhaseLine{},
 		Args: map[string]journal.Value{}, Loops: map[string][]string{}, Answers: map[string]AnswerLine{},
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
-		traces: map[string]trace{},
+		traces: map[string]trace{}, earlier: map[string]Attempt{},
 	}
 }
 

@@ -29,6 +29,7 @@ func (f *State) changeState(l PhaseLine, before PhaseState) {
 		f.restorePhase(l.Key)
 	case l.State == PhaseFailed:
 		f.forgetPhase(l)
+		f.rememberChanges(l.Remembers)
 	default:
 		delete(f.Failed, l.Key)
 	}

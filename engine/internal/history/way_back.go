@@ -50,6 +50,7 @@ func (f *State) AddWayBack(l WayBackLine) {
 	DeleteTasks(f.Loops, tasks)
 	DeleteTasks(f.Phases, tasks)
 	DeleteTasks(f.Failed, tasks)
+	DeleteTasks(f.earlier, tasks)
 	DeleteTasks(f.Answers, tasks)
 	f.Order = slices.DeleteFunc(f.Order, func(address string) bool { return evaluate.BelongsTo(address, tasks) })
 }

@@ -66,6 +66,9 @@ func (w *planWalk) planClosingRound(t *engine.Task, r evaluate.Round, place engi
 	e := w.newEntry(t, r.Address, place)
 	e.Open, e.Closes, e.Host = true, true, w.resumed.past.Open[r.Address].Host
 	e.Checks = []string{"checks whether it took effect; if that cannot be checked, the rescue of its phase is not run"}
+	if !w.resumed.past.MayBeRunning(r.Address) {
+		e.Checks = []string{"its command was killed and has ended, so the cleanup of its phase is run"}
+	}
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return evaluate.UnknownResults(t)
 }
@@ -95,7 +98,11 @@ func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.
 		if i >= len(ph.Rescue) {
 			place = engine.InAlways
 		}
-		if err := w.planLoop(ctx, t, inner, place, false); err != nil {
+		err := w.planLoop(ctx, t, inner, place, false)
+		if errors.Is(err, errPlanned) && w.isAbort() { // the other cleanup tasks still run
+			w.warnInstead(nil, nil)
+			inner.Tasks[t.Name] = evaluate.UnknownTaskResults(t)
+		} else if err != nil {
 			return err
 		}
 	}

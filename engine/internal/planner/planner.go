@@ -143,6 +143,9 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", outcome.ErrInterrupted, ctx.Err())
 	}
+	if errors.Is(err, errPlanned) && m.isAbort() { // a run can always be closed
+		m.warnInstead(nil, nil)
+	}
 	if err == nil && !m.isAbort() {
 		m.plan.Outputs, err = w.planOutputs(s)
 	}

@@ -128,6 +128,7 @@ func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, k
 	}
 	w.number = number
 	again := history.PhaseLine{Key: key, Name: ph.Name, State: history.PhaseFailed, Tasks: evaluate.ListRepeated(ph, w.prefix)}
+	again.Remembers = evaluate.ListRemembered(ph, w.prefix)
 	f.AddPhase(again)
 	delete(f.Failed, key)
 	history.DeleteTasks(f.Open, again.Tasks)

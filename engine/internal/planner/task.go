@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -29,6 +31,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		World: w.world, Host: e.Host, Cluster: w.program.Cluster.On(e.Host), RunID: w.env.Identity.ID, Address: e.Address,
 		Behind: t.Type.Opaque && w.changesBefore(e.Host),
 	}, e.Args, state)
+	planned, results = w.recallEarlierChange(t, e, state, planned, results)
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, MaskDetails(planned.Details)
 	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
@@ -106,6 +109,26 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	w.noteOwn(t, e)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return results, nil
+}
+
+// recallEarlierChange corrects the plan and the results of a task that finds its own change from an earlier attempt
+// of its phase.
+func (w *planWalk) recallEarlierChange(t *engine.Task, e *Entry, state engine.State, planned engine.Planned, results cty.Value) (engine.Planned, cty.Value) {
+	if w.resumed == nil || !state.Known() {
+		return planned, results
+	}
+	args, _ := e.Args.UnmarkDeep()
+	repeat := history.Repeat{Task: t, Address: e.Address, Host: e.Host, Args: args, State: state}
+	repeat.FollowsCleanup = slices.ContainsFunc(w.plan.Entries, func(before Entry) bool {
+		return before.Place != engine.InPhase && before.Needed && !before.Perhaps
+	})
+	if done, earlier, remains := w.resumed.past.FindRemaining(repeat); remains {
+		return done, earlier
+	}
+	if planned.Needed {
+		return planned, results
+	}
+	return planned, w.resumed.past.WithEarlierChange(repeat, results)
 }
 
 // observe reads the present state: from the live host as long as no change is planned, and

@@ -39,6 +39,7 @@ type Source struct {
 
 	takesMemberIDs bool // in place of hosts, for which the cluster has to be asked
 	skipsHooks     bool
+	usesCopies     bool // see loadPlaybook
 	leavesCluster  bool // the playbook changes hosts, but not the cluster, so it has no hooks
 }
 
@@ -176,7 +177,7 @@ func (src *Source) takeRecorded(s *site.Site) error {
 
 // readFiles reads playbook and inventory, and sets the invocation but for its values.
 func (b *Binding) readFiles(src *Source) (err error) {
-	if b.playbook, _, err = b.site.LoadPlaybook(src.Playbook); err != nil {
+	if b.playbook, err = b.loadPlaybook(src); err != nil {
 		return err
 	}
 	path, err := b.site.ChooseInventory(&src.Target, src.Playbook)

@@ -161,6 +161,10 @@ func (op *Operation) planRest(ctx context.Context, progress func(runs.Event)) (*
 		return &Plan{}, nil
 	}
 	rest, err := plan()
+	couldUseCopies := op.Abort && op.AcceptChanges && !hasAcceptedChanges(op.Past)
+	if errors.Is(err, runs.ErrDrift) && couldUseCopies {
+		return nil, fmt.Errorf("%w. To abort with the playbook that the run was started with, leave out --accept-changes", err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -146,6 +146,13 @@ func TestSteps(t *testing.T) {
 			"healthy 1",
 		},
 		{"an earlier run is open", checks{{open}}, nil, []string{"resume r1", "abort r1"}, "stuck 2"},
+		{
+			"an abort skips its cleanup",
+			checks{{fault("abort r1")}, {down}, nil},
+			map[string]error{"abort r1": &exit.ShownError{Code: runs.ExitUnknown, Cause: runs.ErrCleanupSkipped}},
+			[]string{"abort r1", start},
+			"healthy 2",
+		},
 		{"its own failed step is open", checks{{fault(replace)}, {open}}, map[string]error{replace: errRun}, []string{replace, "abort r1"}, "stuck 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -57,7 +57,7 @@ without --yes.`,
 	}
 	continueRun(ui, cmd, &req)
 	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show what would be done, without doing it")
-	cmd.Flags().BoolVar(&req.AcceptChanges, "accept-changes", false, "abort although the playbook or a template has changed")
+	cmd.Flags().BoolVar(&req.AcceptChanges, "accept-changes", false, "use the edited playbook and templates, not the run's copies")
 	return cmd
 }
 

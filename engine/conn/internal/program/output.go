@@ -17,6 +17,8 @@ type output struct {
 
 	buf []byte // the first conn.MaxOutput bytes
 	cut bool
+
+	isClosed bool // by all processes that could write to the pipe
 }
 
 func newOutput() (o *output, err error) {
@@ -36,6 +38,7 @@ func (o *output) Write(p []byte) (int, error) {
 func (o *output) collect() {
 	defer close(o.done)
 	if _, err := io.Copy(o, o.read); err == nil {
+		o.isClosed = true
 		return
 	}
 	raw, err := o.read.SyscallConn()
@@ -47,6 +50,7 @@ func (o *output) collect() {
 	_ = raw.Control(func(fd uintptr) {
 		if n, err := syscall.Read(int(fd), rest); err == nil {
 			_, _ = o.Write(rest[:n])
+			o.isClosed = n == 0
 		}
 	})
 }

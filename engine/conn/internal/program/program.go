@@ -77,7 +77,11 @@ func Run(ctx context.Context, s Start) (conn.Result, error) {
 	<-stderr.done
 	if !stop() {
 		<-killed
-		return conn.Result{}, fmt.Errorf("%w: %s was killed: %w", conn.ErrOutcomeUnknown, s.Argv[0], context.Cause(ctx))
+		kind := conn.ErrOutcomeUnknown
+		if stdout.isClosed && stderr.isClosed { // else a child has survived, in another group or as another user
+			kind = conn.ErrKilled
+		}
+		return conn.Result{}, fmt.Errorf("%w: %s was killed: %w", kind, s.Argv[0], context.Cause(ctx))
 	}
 	if _, hasExited := errors.AsType[*exec.ExitError](err); err != nil && !hasExited && !errors.Is(err, exec.ErrWaitDelay) {
 		return conn.Result{}, fmt.Errorf("%w: %s: %w", conn.ErrOutcomeUnknown, s.Argv[0], err)

@@ -1,0 +1,93 @@
+package history
+
+import (
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+)
+
+// A phase with cleanup tasks begins again after a failure, because the run journal cannot tell what they have undone:
+// any command may undo any other. So each task observes again. If it finds its own earlier change still in place,
+// it reports that change, and the tasks that depend on it run as they would have without the failure.
+
+// rememberChanges notes the changes that these tasks have made, including those whose check failed afterwards.
+func (f *State) rememberChanges(tasks []string) {
+	for _, a := range f.Attempts {
+		hasChanged := (a.Done != nil && a.Done.Changed) || a.Fail.Effect == EffectThere
+		if hasChanged && evaluate.BelongsTo(a.intent.Task, tasks) {
+			f.earlier[a.intent.Task] = a
+		}
+	}
+}
+
+// Repeat is a round of a task that has observed its state, in a plan or in a run.
+type Repeat struct {
+	Task          *engine.Task
+	Address, Host string
+	Args          cty.Value // without marks
+	State         engine.State
+	// FollowsCleanup says that this process makes changes to finish a cleanup before the round.
+	FollowsCleanup bool
+}
+
+// findEarlier returns the change that the round has made before its phase began again, with the same arguments.
+func (f *State) findEarlier(r Repeat) (Attempt, bool) {
+	a, found := f.earlier[r.Address]
+	isSameTask := found && a.intent.Type == r.Task.Type.Name && a.intent.Host == r.Host
+	if !isSameTask {
+		return Attempt{}, false
+	}
+	if len(a.intent.Args.Sensitive) > 0 { // they are not recorded, so only the observed state decides
+		return a, true
+	}
+	args, err := a.intent.Args.Decode()
+	return a, err == nil && len(evaluate.DifferingAttributes(args, r.Args)) == 0
+}
+
+// FindRemaining returns the plan and the results of a round whose earlier change is still in place and cannot be
+// made twice; false for any other round.
+func (f *State) FindRemaining(r Repeat) (engine.Planned, cty.Value, bool) {
+	a, found := f.findEarlier(r)
+	if !found {
+		return engine.Planned{}, cty.NilVal, false
+	}
+	before, err := r.Task.Type.State(a.intent.State)
+	if err != nil { // then the task's guard decides, as for a first attempt
+		return engine.Planned{}, cty.NilVal, false
+	}
+	wasRescued := r.FollowsCleanup || f.MayHaveUndone(r.Address, r.Host)
+	results, remains := r.Task.Type.Remains(r.Args, before, r.State, wasRescued)
+	return engine.Planned{Summary: "already done by this run"}, results, remains
+}
+
+// WithEarlierChange completes the results of a round that has nothing to do. If that is due to its own earlier
+// change, the result changed is true, and a command has the output that it had then.
+func (f *State) WithEarlierChange(r Repeat, results cty.Value) cty.Value {
+	a, found := f.findEarlier(r)
+	if !found {
+		return results
+	}
+	attrs := evaluate.Attributes(results)
+	if recorded, ok := a.decodeResults(r.Task); ok && r.Task.Type.Opaque {
+		for name := range attrs {
+			attrs[name] = recorded.GetAttr(name)
+		}
+	}
+	if changed, ok := attrs["changed"]; ok && changed.Type() == cty.Bool {
+		attrs["changed"] = cty.True
+	}
+	return cty.ObjectVal(attrs)
+}
+
+// decodeResults returns false unless the run journal has all results of the attempt.
+func (a *Attempt) decodeResults(t *engine.Task) (cty.Value, bool) {
+	if a.Done == nil || len(a.Done.Results.Sensitive) > 0 {
+		return cty.NilVal, false
+	}
+	v, err := a.Done.Results.Decode()
+	if err == nil {
+		v, err = ConvertDone(t, *a.Done, v)
+	}
+	return v, err == nil
+}
