@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/redact"
 )
 
 // Why resuming is safe. A task without a line in the journal was not begun, because its
@@ -193,7 +194,7 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.In
 	if err != nil {
 		return cty.NilVal, false, err
 	}
-	state, err := x.t.Type.State(l.State)
+	state, err := x.t.Type.State(redact.RestoreState(x.scrub, l.State))
 	if err != nil {
 		return cty.NilVal, false, engine.Tag(err, ErrState)
 	}

@@ -25,8 +25,9 @@ var releasedCommits = []string{
 
 // Indexes into releasedCommits.
 const (
-	firstWithBackups  = 2
-	firstWithSegments = 5
+	firstWithBackups   = 2
+	firstWithSegments  = 5
+	lastThatMasksNames = 6
 )
 
 // TestResumeReleased kills runs of a released program at some of their points, and has

@@ -61,7 +61,7 @@ func (s *Scrubber) classify(plain string) class {
 
 // AddNames declares that the names, addresses and paths of a cluster and its hosts are public, and so are the others.
 // From then on, String leaves a secret that occurs in them or in etcdplay's own words. The caller must therefore pass
-// text from outside through Known, and plans through MaskPlan. A run does that for its events and its run journal.
+// text from outside through Known or Message, and plans through MaskPlan. A run does that for its events and run journal.
 func (s *Scrubber) AddNames(c engine.Cluster, hosts []engine.HostSpec, others ...string) {
 	names := []string{c.Name, c.ID, c.Token, c.Unit, c.Dropin, c.EnvFile, c.DataDir, c.User, c.Group, c.Auth.Username}
 	names = slices.Concat(names, c.Endpoints, others)

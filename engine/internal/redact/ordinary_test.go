@@ -73,6 +73,7 @@ func TestOutsideTextLosesOrdinarySecrets(t *testing.T) {
 			"stderr":   Error(s, builtIn, errors.New("tar exited with code 1: "+text)).Error(),
 			"response": Error(s, builtIn, errors.New("GET was answered with 403 Forbidden: "+text)).Error(),
 			"log":      Error(s, builtIn, errors.New("Last lines of its journal:\n\n  "+text)).Error(),
+			"check":    s.Message("It has failed ([2027-01-02 03:04:05 UTC] " + text + ")"),
 			"state":    string(State(s, builtIn, fmt.Appendf(nil, `{"file":%q}`, text+"\n"))),
 			"base64":   s.String("saw /a/" + base64.StdEncoding.EncodeToString([]byte(plain))),
 		} {
@@ -89,6 +90,18 @@ func TestOutsideTextLosesOrdinarySecrets(t *testing.T) {
 			if !got.ContainsMarked() {
 				t.Errorf("%q in the %s would be stored", password, source)
 			}
+		}
+	}
+}
+
+func TestRestoreState(t *testing.T) {
+	const damaged = `{"(sensitive)":"/var/lib/(sensitive)"}`
+	for want, s := range map[string]*Scrubber{
+		`{"etcd":"/var/lib/etcd"}`: newScrubber("etcd\n", "Zq9-strong-x7"),
+		damaged:                    newScrubber("etcd", "root"),
+	} {
+		if got := string(RestoreState(s, []byte(damaged))); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (s *Scrubber) maskFindings(ds engine.Diagnostics) engine.Diagnostics {
 var (
 	// quotation matches the beginning of what a message quotes: the words of a program after its exit code, a response
 	// after its status, or the lines of a log.
-	quotation = lazyregexp.New(`(?:code|status|answered with) \d+[^:\n]*: |\b(?:says|said|log|journal|sign_command|sudo): |:\n`)
+	quotation = lazyregexp.New(`(?:code|status|answered with) \d+[^:\n]*: |\b(?:says|said|log|journal|sign_command|sudo): |:\n| UTC\] `)
 	command   = lazyregexp.New("`etcdplay [^`\n]*`")
 )
 
@@ -108,6 +108,9 @@ func (s *Scrubber) maskQuotation(message string) string {
 	begin := found[0][1]
 	return message[:begin] + maskExcept(command, message[begin:], s.outside)
 }
+
+// Message is String for a single message, which may end with a quotation of a log, a response or a command's output.
+func (s *Scrubber) Message(text string) string { return s.String(s.maskQuotation(text)) }
 
 // Error masks the ordinary secrets in what the error of a task quotes. err may be nil.
 func Error(s *Scrubber, t *engine.Type, err error) error {

@@ -92,3 +92,20 @@ func State(s *Scrubber, t *engine.Type, state json.RawMessage) json.RawMessage {
 	})
 	return json.RawMessage(JSON(masked, secret.Mask))
 }
+
+// RestoreState repairs a recorded state in which an ordinary secret is masked. Earlier releases did that even in
+// paths and in the names of fields. The state stays as it is unless exactly one ordinary secret is known.
+func RestoreState(s *Scrubber, state json.RawMessage) json.RawMessage {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	var candidates []string
+	for form, plain := range s.known {
+		if form == plain && len(plain) >= minSecret && s.classify(plain) != strongSecret {
+			candidates = append(candidates, plain)
+		}
+	}
+	if len(candidates) != 1 {
+		return state
+	}
+	return json.RawMessage(strings.ReplaceAll(string(state), secret.Masked, plainJSON(candidates[0])))
+}

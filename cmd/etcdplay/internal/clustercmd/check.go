@@ -189,6 +189,10 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 		explainSilence(limited, t.endpoints, &r)
 	}
 	for n, found := range r.Findings {
+		r.Findings[n].Cause = t.scrub.Message(found.Cause)
+		for i, clue := range found.Clues {
+			found.Clues[i] = t.scrub.Message(clue)
+		}
 		for i, command := range found.Commands {
 			found.Commands[i] = unsetEtcdctl(ui, command)
 		}

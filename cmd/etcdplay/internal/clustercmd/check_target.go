@@ -46,6 +46,7 @@ type checkTarget struct {
 	readTimers   func(context.Context) []check.TimerFacts
 	recent       *check.RecentRuns // nil unless several checks share them
 	label        string            // names the cluster in metrics, also if it does not answer
+	scrub        *runs.Scrubber    // nil without an inventory
 	close        func()
 
 	// For planRepairs.
@@ -194,6 +195,8 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 		return nil, err
 	}
 	t := newCheckTarget(ctx, ui, pool, inv, c)
+	scrub.AddNames(c, inv.Hosts(c), path)
+	t.scrub = scrub
 	t.naming.Select, t.hasHooks = selectionOf(ui, inv, c.Name), len(inv.Hooks) > 0
 	if len(f.client.words()) == 0 {
 		t.inventory = path

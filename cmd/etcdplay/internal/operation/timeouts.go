@@ -24,7 +24,7 @@ func (src *Source) listVars(pb *hcl.Playbook) []string {
 	if src.Past == nil {
 		return given
 	}
-	kept := lists.Filter(src.Past.Invocation.Vars, func(recorded string) bool {
+	kept := lists.Filter(listRecordedVars(src.Past, pb), func(recorded string) bool {
 		name := nameOfValue(recorded)
 		isReplaced := findValue(given, name) >= 0 && pb.IsTimeout(name)
 		return !isReplaced

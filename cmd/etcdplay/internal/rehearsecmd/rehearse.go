@@ -217,10 +217,10 @@ func checkRehearsal(ui *console.Console, ref string, r *rehearsing) (*hcl.Playbo
 // printRehearsal shows the result, and writes its page if there is to be one. run is the one without
 // faults; nil if there was none.
 func printRehearsal(ui *console.Console, r *rehearsing, run *runs.Record) error {
-	r.result.Message = r.scrub.String(r.result.Message)
+	r.result.Message = r.scrub.Message(r.result.Message)
 	for i := range r.result.Findings { // they quote hosts, and the page does not pass the screen
 		f := &r.result.Findings[i]
-		f.Text, f.Help = r.scrub.String(f.Text), r.scrub.String(f.Help)
+		f.Text, f.Help = r.scrub.String(r.scrub.Known(f.Text)), r.scrub.String(f.Help)
 	}
 	ui.Result(ui.Screen.Paint.Rehearsal(&r.result), render.Record{Message: "rehearsal of " + r.result.Playbook, Type: "rehearsal", Status: string(r.result.Status), Data: r.result})
 	if r.html == "" {

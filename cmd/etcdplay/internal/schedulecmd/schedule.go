@@ -300,6 +300,7 @@ func planScheduled(ctx context.Context, ui *console.Console, op *operation.Bindi
 		return nil, err
 	}
 	if len(plan.Failed) > 0 {
+		op.Scrub.MaskPlan(plan)
 		ui.PrintRefusal(plan.Failed, op.Sources)
 		ui.Notice("schedule", "", "Nothing was scheduled, since "+ref+" would fail now.")
 		return nil, exit.With(plan.ExitCode())
