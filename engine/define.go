@@ -64,8 +64,8 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		bad("a read needs Observe")
 	case s.Effect == Read && (s.Apply != nil || s.Settle != nil || s.Guard != nil):
 		bad("a read has nothing to apply, to settle or to guard")
-	case s.Effect != Read && (s.SensitiveOf != nil || s.Recall != nil):
-		bad("SensitiveOf and Recall belong to a read")
+	case s.Effect != Read && s.Recall != nil:
+		bad("Recall belongs to a read")
 	case (s.Gone == nil) != (len(s.Sets) == 0):
 		bad("Gone and Sets belong together")
 	case s.Await != nil && (s.Effect != Read || !t.ArgType().HasAttribute("wait_for")):
@@ -122,6 +122,8 @@ type taskImpl interface {
 	apply(ctx context.Context, h Hands, args cty.Value, s State) (cty.Value, error)
 	settle(ctx context.Context, l Look, args cty.Value, s State) (Settlement, cty.Value, error)
 	settles() bool
+	isCommand() bool
+	withoutAnswer(args cty.Value) cty.Value
 	guarded() bool
 	remains(args cty.Value, before, now State, wasRescued bool) (cty.Value, bool)
 	lasting() bool
@@ -225,7 +227,7 @@ func (d defined[A, S, R]) unobserved(args cty.Value) cty.Value {
 		a, _ := d.in(args)
 		_, r = d.spec.Plan(Planning{World: &world.World{Hosts: map[string]*world.Host{}}}, a, d.st(State{}))
 	}
-	return d.out(r, nil)
+	return d.markSensitive(args, d.out(r, nil))
 }
 
 func (d defined[A, S, R]) check(args cty.Value) error {
@@ -265,6 +267,7 @@ func (d defined[A, S, R]) sensitive(args cty.Value) []string {
 }
 
 // markSensitive marks the results that the arguments make sensitive. Null hides nothing, and so can be recorded.
+// Neither does the empty output of a command.
 func (d defined[A, S, R]) markSensitive(args, results cty.Value) cty.Value {
 	names := d.sensitive(args)
 	if len(names) == 0 {
@@ -272,7 +275,8 @@ func (d defined[A, S, R]) markSensitive(args, results cty.Value) cty.Value {
 	}
 	attrs := results.AsValueMap()
 	for _, name := range names {
-		if !attrs[name].IsNull() {
+		isNoOutput := d.isCommand() && attrs[name].RawEquals(cty.StringVal(""))
+		if !attrs[name].IsNull() && !isNoOutput {
 			attrs[name] = attrs[name].Mark(Sensitive)
 		}
 	}
@@ -349,7 +353,15 @@ func (d defined[A, S, R]) apply(ctx context.Context, h Hands, args cty.Value, s 
 	if err != nil {
 		return cty.NilVal, err
 	}
-	return d.out(r, nil), nil
+	return d.markSensitive(args, d.out(r, nil)), nil
+}
+
+func (d defined[A, S, R]) isCommand() bool { return d.spec.AnswerOf != nil }
+
+func (d defined[A, S, R]) withoutAnswer(args cty.Value) cty.Value {
+	var r R
+	a, _ := d.in(args)
+	return d.out(r, d.spec.AnswerOf(a))
 }
 
 func (d defined[A, S, R]) settles() bool { return d.spec.Settle != nil }
@@ -391,7 +403,7 @@ func (d defined[A, S, R]) settle(ctx context.Context, l Look, args cty.Value, s 
 	if found != Done {
 		return found, cty.NilVal, nil
 	}
-	return found, d.out(r, nil), nil
+	return found, d.markSensitive(args, d.out(r, nil)), nil
 }
 
 func (d defined[A, S, R]) verify(ctx context.Context, l Look, args, results cty.Value) error {

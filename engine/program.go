@@ -248,6 +248,8 @@ type Task struct {
 	Call *Call // for the type playbook; else nil
 
 	Templates []OwnTemplate
+	// Withheld names the results from which the playbook makes secrets. They are neither shown nor recorded.
+	Withheld []string
 
 	Range Range // of the block's header
 }

@@ -91,7 +91,7 @@ type Spec[A, S, R any] struct {
 	// effect Read, and for a type whose EffectOf may say Read.
 	Report func(a A, s S) R
 
-	// SensitiveOf names the results of a read that are sensitive with these arguments. Unknown arguments are zero.
+	// SensitiveOf names the results that are sensitive with these arguments. Unknown arguments are zero.
 	// A map among them is taken to have mostly ordinary texts, such as "true" or a host's name. These are not
 	// removed from other output, until a task or an output gets them.
 	SensitiveOf func(a A) []string
@@ -140,6 +140,11 @@ type Spec[A, S, R any] struct {
 	// for an effect that may still arrive. An error that wraps ErrBlind says that this
 	// can never be seen; a resumed run then asks the operator.
 	Settle func(ctx context.Context, l Look, a A, s S) (Settlement, R, error)
+
+	// AnswerOf makes the type a command, like exec and http. It names the results that only Apply can know, and that are
+	// lost if Settle finds the task done. The operator may declare an interrupted command done, or have it run again for
+	// a lost result; Plan and Apply then get a zero state. A command may have the argument repeatable, as exec does.
+	AnswerOf func(a A) []string
 
 	// Longer is how much more than 30 s an effect that was sent may take to arrive. It
 	// is called after these 30 s. Nil means no more.

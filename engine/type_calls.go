@@ -119,6 +119,12 @@ func (t *Type) Remains(args cty.Value, before, now State, wasRescued bool) (cty.
 	return t.impl.remains(args, before, now, wasRescued)
 }
 
+// IsCommand reports whether the type has an AnswerOf.
+func (t *Type) IsCommand() bool { return t.impl != nil && t.impl.isCommand() }
+
+// ResultsWithoutAnswer returns the results of a command whose answer is lost. Those that AnswerOf names are unknown.
+func (t *Type) ResultsWithoutAnswer(args cty.Value) cty.Value { return t.impl.withoutAnswer(args) }
+
 // Lasting reports whether the type's effect is a state that can be lost, and that Gone
 // can check.
 func (t *Type) Lasting() bool { return t.impl != nil && t.impl.lasting() }

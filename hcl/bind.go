@@ -87,6 +87,9 @@ type binder struct {
 	digest  string // of what the inventory says about it
 	dir     string // see Values.Dir
 	caller  call
+
+	secretOutputs []string            // of the playbook, from which its caller makes secrets
+	withheld      map[string][]string // by task, see engine.Task
 }
 
 // newBinder returns a binder for the cluster of that name in an inventory; "" means its
@@ -175,6 +178,7 @@ func (bound *bindings) checkValidations() engine.Diagnostics {
 // buildProgram converts a playbook to a program for the engine. The caller sets Inputs.
 func (b binder) buildProgram(bound *bindings) *engine.Program {
 	p := bound.playbook
+	b.withheld = p.findSecretSources(b.secretOutputs).results
 	prog := &engine.Program{
 		Name:      p.Header.Name,
 		Version:   p.Header.Version,
@@ -241,6 +245,7 @@ func (b binder) buildTasks(bound *bindings, list []*syntax.Task) []*engine.Task 
 			Range:    *diag.Range(t.Range),
 
 			TimeoutIsDefault: bound.isShippedDefault(t.Timeout),
+			Withheld:         b.withheld[t.Name],
 			Templates:        bound.playbook.ownTemplates[t.Name],
 		}
 		if r := t.Retry; r != nil {
@@ -271,6 +276,7 @@ func buildConditions(bound *bindings, list []*syntax.Condition) []engine.Conditi
 // buildCall returns the call of a playbook, which is bound again for each round.
 func (b binder) buildCall(callee *Playbook, bound *bindings, t *check.Task) *engine.Call {
 	b.caller = call{bound, t}
+	b.secretOutputs = b.withheld[t.Name]
 	source, _ := literalString(t.Arg("source").Expression)
 	outputs := make(map[string]cty.Type, len(callee.Outputs))
 	for name, v := range callee.Outputs {

@@ -83,6 +83,12 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 	for x.attempt = 1; ; x.attempt++ {
 		v, advance, err := x.attemptOnce(ctx)
 		err = redact.Error(x.scrub, x.t.Type, err)
+		if err == nil && x.hasMissedAnswer(v) {
+			v, err = x.withoutAnswer(ctx)
+			if x.runsAgain {
+				continue
+			}
+		}
 		if err == nil && x.t.Type.Waits(x.plain) {
 			if err = x.t.Type.Await(x.plain, v); errors.Is(err, engine.ErrStop) {
 				return cty.NilVal, err
@@ -90,7 +96,7 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 				err = &notYetError{err, cmp.Or(listProblems(v), err.Error())}
 			}
 		}
-		if err == nil && a.until != nil {
+		if err == nil && a.until != nil && v.IsWhollyKnown() {
 			err = x.checkUntil(a.until, v)
 		}
 		if advance != nil {
@@ -171,7 +177,7 @@ func (x *taskRun) checkUntil(e engine.Expr, results cty.Value) error {
 // untilError is errNotYet with the message of the first postcondition that does not
 // hold, which says what is wrong.
 func (x *taskRun) untilError(self cty.Value) error {
-	_, ds := evaluate.Conditions(x.t, x.t.Post, "Postcondition failed", x.address, x.scope.With(func(s *engine.Scope) { s.Self = self }))
+	_, ds := x.checkPostconditions(self)
 	err := errNotYet
 	if ds.HasErrors() {
 		err = fmt.Errorf("%w: %s", errNotYet, prose.OneLine(ds[0].Detail))
@@ -218,6 +224,10 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 	if err != nil {
 		x.emitStart(engine.Planned{})
 		return cty.NilVal, nil, err
+	}
+	if x.isAssumedDone() && x.isChange() {
+		v, err := x.takeAsDone()
+		return v, x.advanceBy(v), err
 	}
 	look := x.readOnlyLook(host)
 	if l, ok := x.openIntent(); ok && x.isChange() && x.attempt == 1 {
@@ -270,8 +280,10 @@ func (x *taskRun) advanceBy(results cty.Value) func(*world.World) {
 // makeChange observes, asks the guard, records the intent, applies the change and
 // verifies it.
 func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Look) (cty.Value, error) {
-	if err := x.membersAsLeft(ctx); err != nil {
-		return cty.NilVal, err
+	if !x.runsAgain { // else a later task may still have to be settled
+		if err := x.membersAsLeft(ctx); err != nil {
+			return cty.NilVal, err
+		}
 	}
 	surveyed := make(chan struct{})
 	go func() { // beside the observation of the host: the guard has both
@@ -291,6 +303,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		x.emitStart(done)
 		x.how, x.changed = Already, false
 		return earlier, nil
+	}
+	if x.runsAgain {
+		state = engine.State{} // the observation says that the command is not needed
 	}
 	planned, predicted := x.planNow(state)
 	for _, text := range planned.Secrets {

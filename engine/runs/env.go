@@ -55,6 +55,8 @@ type Env struct {
 	// Approved is the plan that people have approved, or with which a run began that needs approval
 	// for each change. The run makes no change that it does not have. It may be nil.
 	Approved *Plan
+	// AssumeDone has the addresses of commands that have taken effect, and that a resume must not run again.
+	AssumeDone []string
 	// Emit receives every event, one at a time, in order.
 	Emit func(Event)
 	// Looking receives what a plan reads: task_start and task_end around each task that

@@ -50,6 +50,9 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	if _, err := left.findChanges(accept); err != nil {
 		return nil, err
 	}
+	if err := left.checkAssumedDone(); err != nil {
+		return nil, err
+	}
 	isOpen := left.past.End == nil
 	if isOpen && !closes && left.past.WayBack.State == history.WayBackDone {
 		return nil, refuseAfterWayBack(r.Identity.ID)
@@ -92,7 +95,7 @@ func (env Env) containment() evaluate.Containment {
 func (env Env) forPlan() planner.Env {
 	return planner.Env{
 		Access: env.access(), Containment: env.containment(), Data: env.Data, SimpleTokens: env.SimpleTokens,
-		Prober: env.Prober, Report: env.reportObservation,
+		Prober: env.Prober, Report: env.reportObservation, AssumeDone: env.AssumeDone,
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Why resuming is safe. A task without a line in the journal was not begun, because its
@@ -41,7 +42,7 @@ var (
 )
 
 // takeRecorded takes the task's results from the journal. again is true if they have to be
-// read again, because they are volatile or were not recorded, and a later task needs them.
+// read again, because they are volatile and a later task needs them.
 func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.Value, again bool, err error) {
 	if l.Type != x.t.Type.Name {
 		return cty.NilVal, false, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task used to be of type %s", l.Type)
@@ -59,18 +60,13 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 	if v, err = history.ConvertDone(x.t, l, v); err != nil {
 		return cty.NilVal, false, err
 	}
-	withheld := history.IsWithheld(x.t, l)
-	if history.IsRecalled(x.t, l) {
-		v = x.recall(ctx, v)
+	isOutdated := x.t.Type.Effect == engine.Read && x.past.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting)
+	if isOutdated && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
+		return cty.NilVal, true, nil
 	}
-	isOutdated := x.past.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting)
-	if (isOutdated || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
-		if x.t.Type.Effect == engine.Read {
-			return cty.NilVal, true, nil
-		}
-		if withheld {
-			return cty.NilVal, false, outcome.Errorf(ErrDrift, "a later task needs a sensitive result of this task, and the run journal does not keep sensitive values; start a new run")
-		}
+	v, err = x.recoverResults(ctx, l, v)
+	if err != nil || x.runsAgain {
+		return v, false, err
 	}
 	x.how, x.host, x.effect = Recorded, l.Host, l.Effect
 	if !x.firstReport() {
@@ -105,7 +101,7 @@ func (x *taskRun) checkArguments() error {
 	if ds.HasErrors() {
 		return engine.Tag(ds, errOtherPlaybook)
 	}
-	names := evaluate.DifferingAttributes(before, now)
+	names := lists.Filter(evaluate.DifferingAttributes(before, now), func(name string) bool { return now.GetAttr(name).IsWhollyKnown() })
 	switch {
 	case len(names) == 0:
 		return nil
@@ -141,7 +137,7 @@ func (x *taskRun) readWith(ctx context.Context, read func(context.Context, engin
 		return cty.NilVal, ds
 	}
 	if !known {
-		return cty.NilVal, errors.New("the host to run on is null")
+		return cty.NilVal, x.explainUnknown("the host to run on", x.t.On, x.t.OnEach)
 	}
 	if err := x.bindArguments(); err != nil {
 		return cty.NilVal, err
@@ -158,9 +154,9 @@ func (x *taskRun) readWith(ctx context.Context, read func(context.Context, engin
 	}
 	v, err := read(ctx, x.readOnlyLook(h))
 	if err != nil {
-		return cty.NilVal, err
+		return cty.NilVal, redact.Error(x.scrub, x.t.Type, err)
 	}
-	x.scrub.AddResults(x.t.Type, v)
+	x.maskSecrets(v)
 	return evaluate.WithStatus(v, OK), nil
 }
 
@@ -199,17 +195,24 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.In
 		return cty.NilVal, false, engine.Tag(err, ErrState)
 	}
 	if !x.t.Type.Settles() {
-		return cty.NilVal, false, x.failOpen(ctx)
+		return x.failOpen(ctx, l)
 	}
 	sctx, cancel := context.WithTimeout(ctx, settleTimeout(x.t.Type))
 	defer cancel()
 	look.Resumes = true
 	found, results, err := x.t.Type.Settle(sctx, look, args, state)
 	if errors.Is(err, engine.ErrBlind) {
-		return cty.NilVal, false, x.failOpen(ctx)
+		return x.failOpen(ctx, l)
 	}
 	if err != nil {
 		return cty.NilVal, false, fmt.Errorf("%w: it could not be checked: %w", ErrUnknownEffect, err)
+	}
+	if found == engine.Conflict && x.hasWrittenOutdated() {
+		found = engine.Partial // what it finds is its own work with the old value
+	}
+	mayRepeat := found != engine.Done && !x.closes()
+	if mayRepeat && x.forbidsRepetition(l) {
+		return x.failOpen(ctx, l)
 	}
 	switch found {
 	case engine.Conflict:
@@ -245,12 +248,12 @@ func (r *runner) hasBegun(address string) bool {
 }
 
 // openIntent returns the intent of a task that an earlier process began and that is not
-// settled yet. The task of a hook is not settled, but run again.
+// settled yet. The task of a hook is not settled, but run again, unless it forbids that.
 func (x *taskRun) openIntent() (history.IntentLine, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	l, ok := x.past.Open[x.address]
-	return l, ok && !x.inHook()
+	return l, ok && (!x.inHook() || x.forbidsRepetition(l))
 }
 
 // clearOpen notes that the task is settled.
@@ -280,29 +283,4 @@ func (x *taskRun) intendedArguments(l history.IntentLine) (cty.Value, error) {
 	attrs := x.plain.AsValueMap() // also arguments that came with a later release than the run's
 	maps.Copy(attrs, args.AsValueMap())
 	return cty.ObjectVal(attrs), nil
-}
-
-// failOpen decides on a task if it cannot be seen whether it took effect. An abort leaves
-// it as it is; else the operator is asked.
-func (x *taskRun) failOpen(ctx context.Context) error {
-	if x.closes() && x.place == engine.InPhase {
-		return errLeft
-	}
-	return x.askToRepeat(ctx)
-}
-
-// askToRepeat asks the operator whether to run a task again whose effect cannot be seen.
-func (x *taskRun) askToRepeat(ctx context.Context) error {
-	question := fmt.Sprintf("%s was started, but its result was not recorded and cannot be checked. Run it again?", x.address)
-	a, err := x.askOperator(ctx, x.address+" again", Question{Address: x.address, Text: question, Repeats: true})
-	if errors.Is(err, ErrState) {
-		return err
-	}
-	if err != nil {
-		return fmt.Errorf("%w: its result was not recorded and cannot be checked: %w", ErrUnknownEffect, err)
-	}
-	if !a.Yes {
-		return fmt.Errorf("%w: its result was not recorded and cannot be checked, and the operator does not want to run it again", ErrUnknownEffect)
-	}
-	return nil
 }

@@ -64,6 +64,9 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if end := m.past.End; end != nil && (operation != "resume" || len(m.past.Pairs.ListLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
+	if err := m.checkAssumedDone(); err != nil {
+		return nil, release, over(err)
+	}
 	j.Reopen() // for hooks that are left
 	if err := m.acceptChanges(opts.AcceptChanges); err != nil {
 		return nil, release, over(err)
@@ -208,7 +211,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 	known := map[string]bool{} // the tasks that the run has passed
 	var names []string
 	for i, ph := range p.Phases {
-		recorded := r.past.Phases[fmt.Sprintf("%sphase[%d]", prefix, i)]
+		recorded := r.past.Phases[history.PhaseKey(prefix, i)]
 		staysSkipped := recorded.State == history.PhaseSkipped && recorded.Name == ph.Name && ph.When != nil
 		for _, t := range ph.Tasks {
 			name := prefix + "task." + t.Name

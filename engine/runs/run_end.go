@@ -83,6 +83,9 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 		switch outcome.StatusOf(te.err) {
 		case Refused:
 			code, summary = outcome.CodeDrift, "Changed since the plan"
+			if errors.Is(te.err, errLostResult) {
+				summary = "A result is lost"
+			}
 		case UnknownEnd:
 			code, summary = outcome.CodeEffect, "Effect unknown"
 		case Interrupted:
@@ -116,7 +119,7 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 
 // recordDone records the task's end. The task is reported as done only after that.
 func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, members *history.MembersLine) error {
-	v, err := journal.Encode(redact.MarkResults(x.scrub, x.t.Type, results))
+	v, err := journal.Encode(redact.MarkResults(x.scrub, x.t.Type, x.markUnstored(results)))
 	if err != nil {
 		return fmt.Errorf("its results cannot be recorded: %w", err)
 	}
@@ -124,6 +127,10 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 		T: "done", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Status: status, How: x.how, Changed: x.changed, Attempt: x.attempt, Results: v,
 		Elapsed: x.env.now().Sub(x.began), Budget: after, Members: members, At: x.env.now(),
+	}
+	isShared := x.env.Fleet.Mirror != nil // readers of that store could try passwords
+	if !isShared && history.RecoveryOf(x.t, line) != history.NoRecovery {
+		line.SumLost(results)
 	}
 	if x.isChange() {
 		tearPoint("P6 "+x.address, func() { _ = x.journal.Tear(line) })
@@ -147,15 +154,32 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 	return nil
 }
 
+// markUnstored marks the results that the run journal has to leave out, although they are not sensitive values: the
+// sources of secrets, and lost results.
+func (x *taskRun) markUnstored(results cty.Value) cty.Value {
+	attrs := evaluate.Attributes(evaluate.MarkWithheld(x.t, results))
+	for _, name := range evaluate.ListUnknown(results) {
+		attrs[name] = cty.NullVal(attrs[name].Type()).Mark(engine.Sensitive)
+	}
+	return cty.ObjectVal(attrs)
+}
+
+// checkPostconditions evaluates the postconditions. isOpen says that one has no value.
+func (x *taskRun) checkPostconditions(results cty.Value) (isOpen bool, ds engine.Diagnostics) {
+	s := x.scope.With(func(s *engine.Scope) { s.Self = evaluate.WithStatus(results, OK) })
+	return evaluate.Conditions(x.t, x.t.Post, "Postcondition failed", x.address, s)
+}
+
 // finishTask does what follows the task's results: postconditions, the journal, the event.
 // advance applies the effect to the model; nil if there is none.
 func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty.Value, error) {
 	if x.leftOut != "" {
 		x.how, x.changed = LeftOut, false
 	}
-	x.scrub.AddResults(x.t.Type, results)
+	x.keepResults(results)
 	results = evaluate.WithStatus(results, OK)
-	if !results.IsWhollyKnown() {
+	hasLost := !results.IsWhollyKnown()
+	if hasLost && !x.t.Type.IsCommand() && x.t.Call == nil {
 		return cty.NilVal, fmt.Errorf("a task of type %s returned an unknown result", x.t.Type.Name)
 	}
 	var before, after *world.Budget
@@ -168,9 +192,17 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		x.opaque = true
 		x.mu.Unlock()
 	}
-	open, ds := evaluate.Conditions(x.t, x.t.Post, "Postcondition failed", x.address, x.scope.With(func(s *engine.Scope) { s.Self = results }))
-	if !ds.HasErrors() && open {
-		ds = engine.Diagnostics{evaluate.TaskFinding(x.t, CodeCondition, "Postcondition failed", "The condition is null.", x.address, nil)}
+	isOpen, ds := x.checkPostconditions(results)
+	switch {
+	case ds.HasErrors() || !isOpen:
+	case hasLost:
+		x.warn(engine.Diagnostic{
+			Severity: engine.Warning, Summary: "A postcondition was not checked",
+			Detail: "The postcondition of " + x.address + " needs a lost result. Check the task's effect manually.",
+		})
+	default:
+		why := x.explainUnknown("the condition", evaluate.ListExpressions(x.t)...)
+		ds = engine.Diagnostics{evaluate.TaskFinding(x.t, CodeCondition, "Postcondition failed", evaluate.Sentence(why.Error()), x.address, nil)}
 	}
 	if ds.HasErrors() {
 		if err := x.recordFailure(history.EffectThere, ds, members); err != nil {

@@ -26,10 +26,11 @@ type runWalk struct {
 	back    *wayBackWalk // nil unless the program is a way back, or is called by one
 
 	isCalledByRollback bool
+	runsNothingAgain   bool // see mayRunAgain
 }
 
 // phaseKey names the phase with index i in the run journal.
-func (w *runWalk) phaseKey(i int) string { return fmt.Sprintf("%sphase[%d]", w.prefix, i) }
+func (w *runWalk) phaseKey(i int) string { return history.PhaseKey(w.prefix, i) }
 
 func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
 	if w.aborting {
@@ -64,8 +65,8 @@ func (w *runWalk) evalOutputs(s *engine.Scope) ([]PlannedOutput, error) {
 		if ds.HasErrors() {
 			return nil, ds
 		}
-		if !v.IsWhollyKnown() {
-			return nil, fmt.Errorf("output %q needs a sensitive result that could not be read again", o.Name)
+		if !v.IsWhollyKnown() && w.prefix == "" { // a caller may do without it
+			return nil, w.explainUnknown(fmt.Sprintf("output %q", o.Name), o.Value)
 		}
 		if o.Sensitive {
 			v = v.Mark(engine.Sensitive)
@@ -168,7 +169,7 @@ func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
 	if !p.hasCleanup() || ctx.Err() != nil {
 		return false
 	}
-	if errors.Is(err, ErrState) || p.lostLease(ctx, err) {
+	if errors.Is(err, ErrState) || errors.Is(err, errPaused) || p.lostLease(ctx, err) {
 		return false
 	}
 	effectUnknown := errors.Is(err, ErrUnknownEffect) || errors.Is(err, errConflict)
@@ -190,7 +191,7 @@ func (p *runPhase) checkWhen(s *engine.Scope) (bool, error) {
 		}
 		b, known := evaluate.Bool(v)
 		if !known {
-			return false, fmt.Errorf("the condition of phase %q is null", p.ph.Name)
+			return false, p.explainUnknown(fmt.Sprintf("the condition of phase %q", p.ph.Name), p.ph.When)
 		}
 		if skip = !b; skip {
 			if err := p.recordState(history.PhaseSkipped, nil); err != nil {

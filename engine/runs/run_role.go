@@ -93,26 +93,40 @@ func (r *runner) askOperator(ctx context.Context, key string, q Question) (histo
 // one, but no names.
 func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 	x.emitStart(engine.Planned{Summary: x.t.Call.Source})
-	program, ds := x.t.Call.Bind(evaluate.CallValues(x.args), x.scope)
-	if ds.HasErrors() {
-		return cty.NilVal, ds
-	}
-	for _, in := range program.Inputs {
-		x.scrub.AddValue(in.Value)
+	w, err := x.enterCall()
+	if err != nil {
+		return cty.NilVal, err
 	}
 	if x.changesAccepted {
-		if err := x.checkDoneTasks(program, x.address+"/"); err != nil {
+		if err := x.checkDoneTasks(w.program, w.prefix); err != nil {
 			return cty.NilVal, engine.Tag(err, errOtherPlaybook)
 		}
 	}
-	w := runWalk{runner: x.runner, program: program, prefix: x.address + "/", back: x.back, isCalledByRollback: x.rollsBack()}
 	s := evaluate.NewScope(x.env.Identity)
 	if err := w.runPhases(ctx, s); err != nil {
 		return cty.NilVal, err
 	}
-	outs, err := w.evalOutputs(s)
+	results, err := w.evalCallResults(s)
 	if err != nil {
 		return cty.NilVal, err
 	}
-	return x.finishTask(planner.OutputsValue(outs), nil)
+	return x.finishTask(results, nil)
+}
+
+// enterCall returns the walk through the playbook that the task calls.
+func (x *taskRun) enterCall() (*runWalk, error) {
+	program, ds := x.t.Call.Bind(evaluate.CallValues(x.args), x.scope)
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	for _, in := range program.Inputs {
+		x.scrub.AddValue(in.Value)
+	}
+	return &runWalk{runner: x.runner, program: program, prefix: x.address + "/", back: x.back, isCalledByRollback: x.rollsBack()}, nil
+}
+
+// evalCallResults returns the outputs of a called playbook as the results of its call.
+func (w *runWalk) evalCallResults(s *engine.Scope) (cty.Value, error) {
+	outs, err := w.evalOutputs(s)
+	return planner.OutputsValue(outs), err
 }

@@ -24,20 +24,17 @@ import (
 // runTask runs all rounds of a task and puts their results into s.
 func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Place, s *engine.Scope) error {
 	address := p.prefix + "task." + t.Name
-	rs, known, ds := evaluate.LoopRounds(t, address, s)
+	before, begun := p.past.Loops[address]
+	rs, known, ds := evaluate.ResumedRounds(t, address, s, before)
 	switch {
 	case ds.HasErrors():
 		return p.failTask(t, place, ds)
 	case !known:
-		return p.failTask(t, place, errors.New("the list that the task loops over is null or not known"))
+		return p.failTask(t, place, p.explainUnknown("the list that the task loops over", t.OnEach, t.ForEach))
 	case !t.Looping():
 		v, err := p.runOrRestore(ctx, t, rs[0], place, nil)
 		s.Tasks[t.Name] = v
 		return err
-	}
-	before, begun := p.past.Loops[address]
-	if begun {
-		rs = evaluate.KeepOrder(rs, before)
 	}
 	keys := lists.Map(rs, func(r evaluate.Round) string { return r.Key })
 	if !begun {
@@ -185,6 +182,8 @@ type taskRun struct {
 	leftOut string            // what it would do, if a rehearsal leaves it out
 	holds   []string          // the hosts whose hooks have begun for it
 	round   *groupedRound     // nil if it runs no hooks
+
+	runsAgain bool // it is a command that has taken effect, and is run for its lost results
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {
@@ -194,8 +193,7 @@ func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place
 	}
 }
 
-// runRound runs one round: it takes recorded results, or evaluates when, the arguments and
-// the preconditions, and then does what the type does.
+// runRound runs one round, or takes its recorded results.
 func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 	if l, ok := x.past.Done[x.address]; ok {
 		v, again, err := x.takeRecorded(ctx, l)
@@ -204,8 +202,20 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 		}
 		return x.readAgain(ctx)
 	}
+	v, err := x.runUnfinished(ctx)
+	if _, isOpen := x.openIntent(); isOpen && errors.Is(err, errLostResult) { // so it cannot be settled
+		if x.closes() && x.place == engine.InPhase {
+			return cty.NilVal, errLeft
+		}
+		return cty.NilVal, engine.Tag(err, errPaused)
+	}
+	return v, err
+}
+
+// runUnfinished evaluates when, the arguments and the preconditions, and then does what the type does.
+func (x *taskRun) runUnfinished(ctx context.Context) (cty.Value, error) {
 	_, open := x.openIntent()
-	if !open && x.t.Call == nil { // a call's own tasks may be open
+	if !open && x.t.Call == nil && !x.runsAgain { // a call's own tasks may be open
 		if err := x.membersAsLeft(ctx); err != nil {
 			return cty.NilVal, err
 		}
@@ -219,7 +229,7 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 		return cty.NilVal, hds
 	}
 	if !known {
-		return cty.NilVal, errors.New("the host to run on is null")
+		return cty.NilVal, x.explainUnknown("the host to run on", x.t.On, x.t.OnEach)
 	}
 	if err := x.bindArguments(); err != nil {
 		return cty.NilVal, err
@@ -244,14 +254,14 @@ func (x *taskRun) checkPreconditions() error {
 		return ds
 	}
 	if open {
-		return errors.New("its precondition is null")
+		return x.explainUnknown("its precondition", evaluate.ListExpressions(x.t)...)
 	}
 	return nil
 }
 
 // checkWhen decides on the task's when, and records that it is skipped.
 func (x *taskRun) checkWhen() (bool, error) {
-	if _, begun := x.openIntent(); x.t.When == nil || begun {
+	if _, begun := x.openIntent(); x.t.When == nil || begun || x.runsAgain {
 		return false, nil // a task that was begun is always finished
 	}
 	v, ds := x.t.When.Eval(x.scope)
@@ -260,7 +270,7 @@ func (x *taskRun) checkWhen() (bool, error) {
 	}
 	b, known := evaluate.Bool(v)
 	if !known {
-		return false, errors.New("its \"when\" condition is null")
+		return false, x.explainUnknown(`its "when" condition`, x.t.When)
 	}
 	if b {
 		return false, nil
@@ -288,8 +298,8 @@ func (x *taskRun) bindArguments() error {
 	if ds.HasErrors() {
 		return ds
 	}
-	if !args.IsWhollyKnown() {
-		return errors.New("an argument has no value. If it uses a sensitive result from before a resume, which the run journal does not keep, abort this run and start a new one")
+	if !args.IsWhollyKnown() && x.t.Call == nil { // the tasks of a called playbook may no longer need the value
+		return x.explainUnknown("an argument", evaluate.ListExpressions(x.t)...)
 	}
 	x.scrub.AddValue(args)
 	x.args = args

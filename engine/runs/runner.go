@@ -54,6 +54,8 @@ type runner struct {
 	confirming       sync.Mutex // the rounds of a parallel task ask about a loss only once
 	first            sync.Map   // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
+	answers []string // the flags that repeat the operator's decisions on commands and results; guarded by confirming
+
 	mu       sync.Mutex
 	journal  *journal.Journal
 	world    *world.World
@@ -72,6 +74,9 @@ type runner struct {
 	spared   []string        // those that were skipped, because somebody else has added the member
 	owing    []string        // tasks of rescue and always that should have changed something, and failed
 	skipped  []string        // those that were not run after a failure, because that was not safe
+
+	results  map[string]cty.Value // by address, as this process knows them: with secrets, and unknown where lost
+	outdated []string             // see noteOutdated
 
 	postponed []func(context.Context) // see engine.Hands.Afterwards
 

@@ -90,7 +90,7 @@ func (w *runWalk) mayGoBack(ctx context.Context, err error) bool {
 		return false
 	case w.past.WayBack.State != history.WayBackUnused: // a called playbook has taken its own
 		return false
-	case ctx.Err() != nil, errors.Is(err, ErrInterrupted), errors.Is(err, ErrState):
+	case ctx.Err() != nil, errors.Is(err, ErrInterrupted), errors.Is(err, ErrState), errors.Is(err, errPaused):
 		return false
 	case errors.Is(err, errConflict), errors.Is(err, errOtherPlaybook), driftFindings(err) != nil:
 		return false

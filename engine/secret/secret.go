@@ -161,8 +161,13 @@ var jsonString = lazyregexp.New(`"(?:[^"\\]|\\.)*"`)
 func MaskFile(text string) string { return mask(text, findInFile(text)) }
 
 // Find returns what Mask would replace.
-func Find(text string) []string {
-	return lists.Map(find(text), func(s span) string { return text[s.from:s.to] })
+func Find(text string) []string { return listTexts(text, find(text)) }
+
+// FindInFile returns what MaskFile would replace.
+func FindInFile(text string) []string { return listTexts(text, findInFile(text)) }
+
+func listTexts(text string, found []span) []string {
+	return lists.Map(found, func(s span) string { return text[s.from:s.to] })
 }
 
 // InFile reports whether the lines of a file have a secret.

@@ -53,6 +53,7 @@ task "exec" "cmdb" {
 		Usual:    engine.Usual{Seconds: 1, Unsure: true},
 		EffectOf: effectOfExec, ReachOf: reachOfExec, Check: checkExec, Observe: observeExec, Report: reportExec, Plan: planExec,
 		Apply: applyExec, Settle: settleExec, Verify: verifyExec, Advance: advanceExec,
+		SensitiveOf: sensitiveOfExec, AnswerOf: answerOfExec,
 	})
 }
 
@@ -66,6 +67,8 @@ type execArgs struct {
 	Env          map[string]string `play:"env" doc:"Environment variables, in addition to a fixed PATH and a few others. Those of etcdplay itself, such as HOME, are not passed on."`
 	InRehearsal  bool              `play:"in_rehearsal" doc:"Also run it in a rehearsal and in reproduce. There it runs on this machine, whatever its host is, and can access everything that this machine can." default:"false"`
 	ReadOnly     bool              `play:"read_only" doc:"The program changes nothing, so it also runs in a plan." default:"false"`
+	Repeatable   *bool             `play:"repeatable" doc:"Whether running it twice does no harm. If true, a resume repeats the interrupted program without asking. If false, that needs a typed confirmation, which --yes does not give." default:"a resume asks, and --yes answers"`
+	Sensitive    bool              `play:"sensitive" doc:"Whether stdout and stderr are sensitive, and so are neither shown nor recorded." default:"false"`
 	Stdin        *string           `play:"stdin" doc:"The program's standard input." default:"nothing"`
 	SuccessCodes []int             `play:"success_codes" doc:"The exit codes that count as success." default:"[0]"`
 }
@@ -91,6 +94,20 @@ func effectOfExec(a execArgs) engine.Effect {
 
 func reachOfExec(a execArgs) engine.Reach {
 	return engine.Reach{Does: "runs a command", Asked: a.InRehearsal, Replaceable: true}
+}
+
+func sensitiveOfExec(a execArgs) []string {
+	if a.Sensitive {
+		return []string{"stderr", "stdout"}
+	}
+	return nil
+}
+
+func answerOfExec(a execArgs) []string {
+	if a.SuccessCodes == nil || slices.Equal(a.SuccessCodes, []int{0}) {
+		return []string{"stderr", "stdout"} // a program that has succeeded has exited with 0
+	}
+	return []string{"exit_code", "stderr", "stdout"}
 }
 
 func checkExec(a execArgs) error {
@@ -266,7 +283,7 @@ func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
 	switch {
 	case !slices.Contains(codes, res.ExitCode):
 		text := fmt.Sprintf("the command %s exited with code %d", a.commandLine(), res.ExitCode)
-		if tail := prose.LastLine(res.Stderr); tail != "" {
+		if tail := prose.LastLine(res.Stderr); tail != "" && !a.Sensitive {
 			text += ": " + tail
 		}
 		return r, errors.New(text)

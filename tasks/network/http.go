@@ -49,7 +49,9 @@ task "http" "drained" {
 		ReachOf: func(a httpArgs) engine.Reach {
 			return engine.Reach{Does: "sends a request", Asked: a.InRehearsal, Replaceable: true}
 		},
-		Report: func(_ httpArgs, s httpState) httpResults { return s.Answer },
+		SensitiveOf: sensitiveOfHTTP,
+		AnswerOf:    func(httpArgs) []string { return []string{"status_code", "body"} },
+		Report:      func(_ httpArgs, s httpState) httpResults { return s.Answer },
 	})
 }
 
@@ -60,7 +62,8 @@ type httpArgs struct {
 	Body         *string           `play:"body" doc:"The body. If it is a JSON object or array, Content-Type is application/json, unless headers has another." default:"none"`
 	SuccessCodes []int             `play:"success_codes" doc:"The status codes that count as success." default:"200 to 299"`
 	ReadOnly     bool              `play:"read_only" doc:"The request changes nothing, so it is also sent in a plan." default:"false"`
-	Repeatable   bool              `play:"repeatable" doc:"Sending it twice does no harm. If its answer was lost, a retry block or a resumed run sends it again without asking." default:"false"`
+	Repeatable   *bool             `play:"repeatable" doc:"Whether sending it twice does no harm. If true, and its answer was lost, a retry block or a resume sends it again without asking. If false, that needs a typed confirmation, which --yes does not give." default:"a resume asks, and --yes answers"`
+	Sensitive    bool              `play:"sensitive" doc:"Whether the body of the answer is sensitive, and so is neither shown nor recorded." default:"false"`
 	InRehearsal  bool              `play:"in_rehearsal" doc:"Also send it in a rehearsal and in reproduce." default:"false"`
 	AnswerWithin *string           `play:"answer_within,duration" doc:"How long one attempt may take." default:"30s"`
 
@@ -75,7 +78,7 @@ type httpArgs struct {
 
 type httpResults struct {
 	StatusCode int    `play:"status_code" doc:"The status code of the answer."`
-	Body       string `play:"body" doc:"The first MiB of the answer, as text. The run journal records it, without the secrets of the request."`
+	Body       string `play:"body" doc:"The first MiB of the answer, as text. Unless it is sensitive, the run journal records it, without the secrets of the request."`
 }
 
 type httpState struct {
@@ -94,6 +97,13 @@ func effectOfHTTP(a httpArgs) engine.Effect {
 		return engine.Read
 	}
 	return engine.Change
+}
+
+func sensitiveOfHTTP(a httpArgs) []string {
+	if a.Sensitive {
+		return []string{"body"}
+	}
+	return nil
 }
 
 func checkHTTP(a httpArgs) error {
@@ -193,7 +203,7 @@ func applyHTTP(ctx context.Context, h engine.Hands, a httpArgs, _ httpState) (ht
 }
 
 func settleHTTP(_ context.Context, _ engine.Look, a httpArgs, _ httpState) (engine.Settlement, httpResults, error) {
-	if a.Repeatable {
+	if ptr.Or(a.Repeatable, false) {
 		return engine.Partial, httpResults{}, nil
 	}
 	return "", httpResults{}, fmt.Errorf("%w; if sending the request twice does no harm, set repeatable = true", engine.ErrBlind)

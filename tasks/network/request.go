@@ -107,6 +107,9 @@ func (r *request) send(ctx context.Context, from conn.Reader) (httpResults, erro
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, conn.MaxOutput))
 	answer := httpResults{StatusCode: resp.StatusCode, Body: r.removeSecrets(strings.ToValidUTF8(string(body), "\uFFFD"))}
+	if !r.accepts(resp.StatusCode) && r.Sensitive {
+		answer.Body = "" // the error would quote it
+	}
 	if !r.accepts(resp.StatusCode) && isOfGateway(resp.StatusCode) {
 		return answer, fmt.Errorf("%s %s, which comes from a gateway that may have passed it on", what, describeRefusal(answer))
 	}

@@ -42,20 +42,12 @@ func NewScope(id engine.Identity) *engine.Scope {
 // LoopRounds evaluates what the task loops over. known is false in a plan where that is
 // known only during the run.
 func LoopRounds(t *engine.Task, address string, s *engine.Scope) (rs []Round, known bool, ds engine.Diagnostics) {
-	var over engine.Expr
-	var scope func(key string, elem cty.Value) *engine.Scope
-	switch {
-	case t.OnEach != nil:
-		over, scope = t.OnEach, func(_ string, elem cty.Value) *engine.Scope {
-			return s.With(func(s *engine.Scope) { s.Target = elem })
-		}
-	case t.ForEach != nil:
-		over, scope = t.ForEach, func(key string, elem cty.Value) *engine.Scope {
-			each := cty.ObjectVal(map[string]cty.Value{"key": cty.StringVal(key), "value": elem})
-			return s.With(func(s *engine.Scope) { s.Each = each })
-		}
-	default:
+	if !t.Looping() {
 		return []Round{{Address: address, Scope: s}}, true, nil
+	}
+	over := t.OnEach
+	if over == nil {
+		over = t.ForEach
 	}
 	v, ds := over.Eval(s)
 	if ds.HasErrors() {
@@ -89,15 +81,40 @@ func LoopRounds(t *engine.Task, address string, s *engine.Scope) (rs []Round, kn
 		}
 		key := k.AsString()
 		seen[key] = true
-		rs = append(rs, Round{Key: key, Address: fmt.Sprintf("%s[%q]", address, key), Scope: scope(key, elem)})
+		rs = append(rs, newRound(t, address, s, key, elem))
 	}
 	return rs, true, ds
 }
 
-// KeepOrder returns the rounds in the order in which a process before this one began the
+// ResumedRounds is LoopRounds for a loop that an earlier process has begun with these keys; nil if none has. If the
+// loop's collection comes from a lost result, the rounds have their keys and unknown elements.
+func ResumedRounds(t *engine.Task, address string, s *engine.Scope, begun []string) (rs []Round, known bool, ds engine.Diagnostics) {
+	rs, known, ds = LoopRounds(t, address, s)
+	if known || ds.HasErrors() || begun == nil {
+		return keepOrder(rs, begun), known, ds
+	}
+	for _, key := range begun {
+		rs = append(rs, newRound(t, address, s, key, cty.DynamicVal))
+	}
+	return rs, true, ds
+}
+
+// newRound returns the round of a loop for one element.
+func newRound(t *engine.Task, address string, s *engine.Scope, key string, elem cty.Value) Round {
+	s = s.With(func(s *engine.Scope) {
+		if t.OnEach != nil {
+			s.Target = elem
+		} else {
+			s.Each = cty.ObjectVal(map[string]cty.Value{"key": cty.StringVal(key), "value": elem})
+		}
+	})
+	return Round{Key: key, Address: fmt.Sprintf("%s[%q]", address, key), Scope: s}
+}
+
+// keepOrder returns the rounds in the order in which a process before this one began the
 // loop, if they are the same. What a playbook orders them by, such as who is the leader, may
 // have changed since.
-func KeepOrder(rs []Round, begun []string) []Round {
+func keepOrder(rs []Round, begun []string) []Round {
 	order := map[string]int{}
 	for i, key := range begun {
 		order[key] = i

@@ -98,26 +98,14 @@ func RunsForCertain(when engine.Expr, s *engine.Scope) bool {
 	return !ds.HasErrors() && known && holds
 }
 
-// TaskRefersTo reports whether any expression of the task refers to the other.
-func TaskRefersTo(t *engine.Task, name string) bool {
-	es := []engine.Expr{t.On, t.OnEach, t.Parallel, t.ForEach, t.When, t.Become, t.Timeout}
-	if t.Retry != nil {
-		es = append(es, t.Retry.Attempts, t.Retry.Interval, t.Retry.Backoff, t.Retry.MaxInterval, t.Retry.Until)
+// IsNeverTrue reports whether a condition, which may be nil, is false whatever tasks yield.
+func IsNeverTrue(when engine.Expr, s *engine.Scope) bool {
+	if when == nil || !needsNoResults(when) {
+		return false
 	}
-	for _, c := range slices.Concat(t.Pre, t.Post) {
-		es = append(es, c.Condition, c.Message)
-	}
-	if t.Args != nil {
-		for _, a := range t.Type.Args {
-			es = append(es, t.Args.Expr(a.Name))
-		}
-	}
-	return slices.ContainsFunc(es, func(e engine.Expr) bool { return ExprRefersTo(e, name) })
-}
-
-// ExprRefersTo reports whether e, which may be nil, refers to the task.
-func ExprRefersTo(e engine.Expr, name string) bool {
-	return e != nil && slices.Contains(e.Tasks(), name)
+	v, ds := when.Eval(&engine.Scope{Run: s.Run})
+	holds, isKnown := Bool(v)
+	return !ds.HasErrors() && isKnown && !holds
 }
 
 // LeadingReads returns the tasks that read, up to the first task that changes something, waits or takes long.

@@ -182,3 +182,9 @@ func Attributes(object cty.Value) map[string]cty.Value {
 	}
 	return attrs
 }
+
+// ListUnknown returns the names of the attributes of an object that are not wholly known, sorted.
+func ListUnknown(object cty.Value) []string {
+	names := slices.Sorted(maps.Keys(object.Type().AttributeTypes()))
+	return lists.Filter(names, func(name string) bool { return !object.GetAttr(name).IsWhollyKnown() })
+}

@@ -93,6 +93,8 @@ type Question struct {
 	Typed string
 	// Repeats is set if yes runs a task again that may have taken effect.
 	Repeats bool
+	// Done is a third answer, unless it is "". It means that the task is done, and that the run continues.
+	Done string
 }
 
 // ChooseGoOn returns the command that follows a failure. A task whose message advises the abort of its run,

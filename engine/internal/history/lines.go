@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -133,6 +134,8 @@ type DoneLine struct {
 	Budget  *world.Budget  `json:"budget,omitempty"`  // afterwards, if the task changed it
 	Members *MembersLine   `json:"members,omitempty"` // expected afterwards, if the task changed them
 	At      time.Time      `json:"at"`
+	// Sums has salted checksums of the sensitive results that a resume can get again.
+	Sums map[string]secret.Sum `json:"sums,omitempty"`
 }
 
 // FailLine ends an attempt that failed. If its effect is unknown, the intent before it

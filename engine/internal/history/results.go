@@ -3,7 +3,6 @@ package history
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -91,56 +90,20 @@ func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) e
 	return nil
 }
 
-// IsStillNeeded reports whether a task that is not finished, or an output, refers
-// to t.
-func (f *State) IsStillNeeded(p *engine.Program, prefix string, t *engine.Task) bool {
-	for i, ph := range p.Phases {
-		state := f.Phases[fmt.Sprintf("%sphase[%d]", prefix, i)].State
-		if state == PhaseSkipped || state == PhaseOK {
-			continue
-		}
-		for _, other := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
-			if !f.IsDone(prefix+"task."+other.Name) && evaluate.TaskRefersTo(other, t.Name) {
-				return true
-			}
-		}
-		if state == "" && evaluate.ExprRefersTo(ph.When, t.Name) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(p.Outputs, func(o *engine.Output) bool { return evaluate.ExprRefersTo(o.Value, t.Name) })
-}
-
-// IsRecalled reports whether the line lacks sensitive results that the task's type can recall.
-func IsRecalled(t *engine.Task, l DoneLine) bool {
-	return t.Type.Recalls() && len(l.Results.Sensitive) > 0
-}
-
-// IsWithheld reports whether the line lacks results, so that no later task may refer to this one.
-//
-// A change that lacks only its checksum does not count. That is left out for any file that may contain a secret, and is
-// seldom used, while the change cannot be repeated. So only a task that uses the checksum fails.
-func IsWithheld(t *engine.Task, l DoneLine) bool {
-	lacksOnlyChecksum := t.Call == nil && t.Type.Effect != engine.Read && slices.Equal(l.Results.Sensitive, []string{".sha256"})
-	return len(l.Results.Sensitive) > 0 && !t.Type.Recalls() && !lacksOnlyChecksum
-}
-
-// ConvertDone is convertResults for the decoded results of a line. Unless IsWithheld, those that it lacks are unknown, and
-// not null: a playbook would take null for a key or a setting that does not exist.
+// ConvertDone is convertResults for the decoded results of a line. Those that it lacks are unknown, and not null: a
+// playbook would take null for a key or a setting that does not exist.
 func ConvertDone(t *engine.Task, l DoneLine, v cty.Value) (cty.Value, error) {
 	v, err := convertResults(t, v)
-	if err != nil || len(l.Results.Sensitive) == 0 || IsWithheld(t, l) {
+	if err != nil || len(l.Results.Sensitive) == 0 {
 		return v, err
 	}
 	attrs := v.AsValueMap()
-	for _, path := range l.Results.Sensitive {
-		name, _, _ := strings.Cut(strings.TrimPrefix(path, "."), "[")
-		name, _, _ = strings.Cut(name, ".")
-		if withheld, ok := attrs[name]; ok {
-			attrs[name] = cty.UnknownVal(withheld.Type())
+	for _, name := range l.ListLost() {
+		if lost, ok := attrs[name]; ok {
+			attrs[name] = cty.UnknownVal(lost.Type())
 		}
 	}
-	return cty.ObjectVal(attrs), nil
+	return evaluate.WithStatus(cty.ObjectVal(attrs), l.Status), nil
 }
 
 // convertResults returns recorded results in the form that the type has now. A result that

@@ -30,7 +30,7 @@ type State struct {
 	gone         map[string]bool        // tasks that were done, and whose effect was lost
 	earlier      map[string]Attempt     // the last change of each task in the failed attempts of its phase
 	traces       map[string]trace
-	Loops        map[string][]string
+	Loops        map[string][]string // the keys of each loop that was begun; never nil
 	Answers      map[string]AnswerLine
 	asked        []Answer        // every answer, in order
 	stages       []Stage         // every state of a phase, in order
@@ -190,7 +190,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "found":
 		return DecodeLine(p, func(l FoundLine) { f.Began = l.Cluster })
 	case "loop":
-		return DecodeLine(p, func(l LoopLine) { f.Loops[l.Task] = l.Keys })
+		return DecodeLine(p, func(l LoopLine) { f.Loops[l.Task] = append([]string{}, l.Keys...) })
 	case "answer":
 		return DecodeLine(p, func(l AnswerLine) {
 			f.Answers[l.Task] = l

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -65,7 +64,7 @@ func (f *State) HasEntered(key string) bool {
 // reads before it are not repeated then: if a host does not answer, the way back has to say how to go on.
 func (f *State) isHeadingBack(p *engine.Program, prefix string, aborts bool) bool {
 	t, phase := evaluate.FindWayBack(p)
-	if t == nil || !f.HasEntered(fmt.Sprintf("%sphase[%d]", prefix, phase)) {
+	if t == nil || !f.HasEntered(PhaseKey(prefix, phase)) {
 		return false
 	}
 	return aborts || f.WayBack.State == WayBackCommitted

@@ -39,6 +39,8 @@ type Env struct {
 	Prober       engine.StartProber                                     // may be nil
 	// Report is called when the observation for an entry begins. It may set Say and Progress.
 	Report func(Entry, *engine.Look) (end func())
+
+	AssumeDone []string // see runs.Env
 }
 
 // planner is the state of one plan while it is made.

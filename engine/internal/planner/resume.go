@@ -49,11 +49,15 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	if t.Type.Role == engine.Confirm && f.Answers[r.Address].Yes {
 		e.Recorded = true
 	}
+	if f.IsAssumedDone(t, r.Address, w.env.AssumeDone) {
+		e.Needed, e.Summary = false, "is assumed to be done: "+e.Summary
+	}
 	if !isOpen || t.Call != nil {
 		return v, nil
 	}
 	e.Open = true
-	if e.Needed {
+	w.warnOfRepetition(t, e, f.Open[r.Address])
+	if e.Needed || t.Type.IsCommand() {
 		v = maybeResults(v)
 	}
 	return v, nil
@@ -88,10 +92,10 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	if err != nil || l.Type != t.Type.Name {
 		return cty.NilVal, false
 	}
-	withheld := history.IsWithheld(t, l)
-	isOutdated := w.resumed.past.IsOutdated(t, w.program, w.prefix, w.resumed.closes)
-	isFinishedRead := l.Status == outcome.OK && t.Type.Effect == engine.Read
-	if isFinishedRead && (isOutdated || withheld) && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) {
+	isOutdated := w.resumed.past.IsOutdated(t, w.program, w.prefix, w.resumed.closes) && w.resumed.past.IsStillNeeded(w.program, w.prefix, t)
+	needsLost := !t.Type.Recalls() && w.rest(r.Scope).FindUsers(t, l.ListLost()).Exist()
+	isFinishedRead := l.Status == outcome.OK && l.Effect == engine.Read
+	if isFinishedRead && (isOutdated || needsLost) {
 		return cty.NilVal, false
 	}
 	e := w.newEntry(t, r.Address, place)
@@ -103,9 +107,8 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 		e.Results = evaluate.NullResults(t, outcome.Skipped)
 	} else if e.Results, err = history.ConvertDone(t, l, v); err != nil {
 		return cty.NilVal, false
-	} else if withheld {
-		e.Results = evaluate.UnknownResults(t)
 	}
+	w.warnOfLost(t, l, r.Scope)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return e.Results, true
 }

@@ -17,7 +17,11 @@ import (
 // planLoop plans one task with all its rounds and puts its results into s.
 func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) error {
 	address := w.prefix + "task." + t.Name
-	rs, known, ds := evaluate.LoopRounds(t, address, s)
+	var begun []string
+	if w.resumed != nil {
+		begun = w.resumed.past.Loops[address]
+	}
+	rs, known, ds := evaluate.ResumedRounds(t, address, s, begun)
 	if err := w.stopOnErrors(ds); err != nil {
 		return err
 	}
@@ -29,9 +33,6 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 	if len(rs) == 0 {
 		d := evaluate.TaskFinding(t, outcome.CodeLoop, "Nothing to do", "The list is empty, so the task does not run.", address, loopOf(t))
 		w.plan.Notes = append(w.plan.Notes, asWarning(d))
-	}
-	if w.resumed != nil {
-		rs = evaluate.KeepOrder(rs, w.resumed.past.Loops[address])
 	}
 	w.observeTogether(ctx, t, rs, s, place)
 	results := map[string]cty.Value{}

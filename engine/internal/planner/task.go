@@ -105,7 +105,8 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	if err := w.planPostconditions(t, e, s, results); err != nil {
 		return cty.NilVal, err
 	}
-	e.Results = results
+	e.Results = evaluate.MarkWithheld(t, results)
+	e.Secrets = append(e.Secrets, evaluate.ListInnerSecrets(t, results)...)
 	w.noteOwn(t, e)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return results, nil

@@ -20,7 +20,7 @@ import (
 
 // planPhaseOrWayBack plans the phase with index i, and the way back where the run would take it.
 func (w *planWalk) planPhaseOrWayBack(ctx context.Context, i int, s *engine.Scope) error {
-	key := fmt.Sprintf("%sphase[%d]", w.prefix, i)
+	key := history.PhaseKey(w.prefix, i)
 	t, first := evaluate.FindWayBack(w.program)
 	if t == nil || i < first {
 		return w.planPhase(ctx, w.program.Phases[i], key, s)

@@ -37,9 +37,14 @@ func (ui *Console) Confirm(ctx context.Context, question, declined string) error
 
 // askTask asks a question, and returns what was typed and whether that means yes.
 func (ui *Console) askTask(ctx context.Context, q runs.Question) (string, bool, error) {
+	action := "continue"
+	if q.Done != "" {
+		action = "run it again"
+		q.Text += fmt.Sprintf(" If it is done, type %s to continue without running it again.", q.Done)
+	}
 	q.Text = ui.Screen.Warn.Wrap(ui.Selection().Complete(q.Text))
 	if q.Typed != "" {
-		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo continue, type \"%s\": ", q.Text, q.Typed))
+		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo %s, type \"%s\": ", q.Text, action, q.Typed))
 		if err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(typed)) && typed != q.Typed {
 			ui.Screen.Tell(fmt.Sprintf("That is not a confirmation: this step accepts only the exact text %q.\n", q.Typed))
 		}
@@ -48,7 +53,7 @@ func (ui *Console) askTask(ctx context.Context, q runs.Question) (string, bool, 
 		}
 		return typed, typed == q.Typed, err
 	}
-	typed, err := ui.askLine(ctx, ui.Screen.Warn.Wrap(q.Text+" Type yes to continue:")+" ")
+	typed, err := ui.askLine(ctx, ui.Screen.Warn.Wrap(q.Text+" Type yes to "+action+":")+" ")
 	if err == nil && strings.EqualFold(typed, "y") {
 		typed, err = ui.askLine(ctx, "Type the whole word yes to continue, or no to cancel: ")
 	}

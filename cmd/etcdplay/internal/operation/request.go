@@ -39,7 +39,8 @@ type Request struct {
 	Dry       bool // only plan: Run refuses, and no notices are sent
 	SavesPlan bool // with Dry: the plan has its saved form all the same
 
-	AcceptDrift, AcceptChanges bool // see runs.ResumeOptions
+	AcceptDrift, AcceptChanges bool     // see runs.ResumeOptions
+	AssumeDone                 []string // see runs.Env
 
 	// SkipHooks leaves out the hooks of the inventory. A run or a saved plan that began so stays so.
 	SkipHooks bool

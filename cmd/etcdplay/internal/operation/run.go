@@ -123,6 +123,7 @@ func (op *Operation) Stop() { op.stopOnce.Do(func() { close(op.stop) }) }
 func (op *Operation) runEnv() runs.Env {
 	env := op.Env()
 	env.Ask, env.Approved = op.answerTask, op.approved
+	env.AssumeDone = op.AssumeDone
 	if j := op.Job; j != nil {
 		env.Fleet.ID = j.Spec.ID
 		if j.IsMirrored {

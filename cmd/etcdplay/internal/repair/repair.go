@@ -102,7 +102,8 @@ func (l *loop) noteAnswers(ask Ask) Ask {
 	}
 	return func(ctx context.Context, q runs.Question) (string, bool, error) {
 		typed, yes, err := ask(ctx, q)
-		l.declined = l.declined || !yes
+		isDone := q.Done != "" && typed == q.Done
+		l.declined = l.declined || (!yes && !isDone)
 		return typed, yes, err
 	}
 }

@@ -18,6 +18,9 @@ repeated; for a task that was started but not finished, it checks the live
 cluster to find out whether the task took effect. Without RUN it continues the
 last run. Sensitive variables that were set with --var must be set again.
 
+If the effect of an interrupted command cannot be checked, resume asks whether to
+run it again. If you have found it done, use --assume-done task.NAME.
+
 A variable that only sets timeouts can be changed, as in --var health_timeout=30m.
 A later resume or abort keeps the new value.
 
@@ -29,6 +32,7 @@ For a run that has ended, it runs the remaining "after" tasks of its hooks.`,
 	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show the remaining tasks, without running them")
 	cmd.Flags().BoolVar(&req.AcceptChanges, "accept-changes", false, "continue although the playbook or a template has changed")
 	cmd.Flags().BoolVar(&req.AcceptDrift, "accept-drift", false, "continue although the members of the cluster have changed since the run stopped")
+	cmd.Flags().StringArrayVar(&req.AssumeDone, "assume-done", nil, "continue without running the interrupted exec or http `TASK` again; may be repeated")
 	return cmd
 }
 
