@@ -97,22 +97,12 @@ func (w *runWalk) listUnreachedCleanup() (names []string) {
 func (w *runWalk) listCleanup(ph *engine.Phase, s *engine.Scope) (addresses []string) {
 	for _, t := range slices.Concat(ph.Rescue, ph.Always) {
 		address := w.prefix + "task." + t.Name
-		isDue := !w.past.IsDone(address) && !isSwitchedOff(t, s)
+		isDue := !w.past.IsDone(address) && !evaluate.IsNeverTrue(t.When, s)
 		if isDue && evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
 			addresses = append(addresses, address)
 		}
 	}
 	return addresses
-}
-
-// isSwitchedOff reports whether the task's when is false, whatever other tasks have done.
-func isSwitchedOff(t *engine.Task, s *engine.Scope) bool {
-	if t.When == nil || len(t.When.Tasks()) > 0 {
-		return false
-	}
-	v, ds := t.When.Eval(s)
-	holds, isKnown := evaluate.Bool(v)
-	return !ds.HasErrors() && isKnown && !holds
 }
 
 // noteSkippedCleanup notes that the phase ends without its cleanup.

@@ -83,7 +83,7 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 	for x.attempt = 1; ; x.attempt++ {
 		v, advance, err := x.attemptOnce(ctx)
 		err = redact.Error(x.scrub, x.t.Type, err)
-		if err == nil && x.hasMissedAnswer(v) {
+		if err == nil && x.hasMissedAnswer() {
 			v, err = x.withoutAnswer(ctx)
 			if x.runsAgain {
 				continue
@@ -322,6 +322,11 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		x.how, x.changed = Already, false
 		plain, _ := predicted.UnmarkDeep()
 		return x.past.WithEarlierChange(repeat, predicted), x.verify(ctx, look, plain)
+	}
+	if isDone, err := x.confirmSecondRun(ctx, repeat); err != nil {
+		return cty.NilVal, err
+	} else if isDone {
+		return x.takeAsDone()
 	}
 	if x.attempt == 1 {
 		if err := x.checkAgainstPlan(&predicted); err != nil {

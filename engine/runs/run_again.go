@@ -62,7 +62,21 @@ func (x *taskRun) failOpen(ctx context.Context, l history.IntentLine) (v cty.Val
 	return v, true, err
 }
 
-// forbidsRepetition reports whether the interrupted task is a command with repeatable = false.
+// confirmSecondRun asks before a phase that begins again repeats a finished command with repeatable = false.
+func (x *taskRun) confirmSecondRun(ctx context.Context, repeat history.Repeat) (isDone bool, err error) {
+	earlier, hasRun := x.past.FindEarlierIntent(repeat)
+	if !hasRun || !x.forbidsRepetition(earlier) || x.runsAgain || x.place != engine.InPhase {
+		return false, nil
+	}
+	isDone, err = x.decide(ctx, "A command would run twice", Question{
+		Text:  x.address + " has already run, and sets repeatable = false. Its phase begins again, because the cleanup may have undone it. Run it again?",
+		Typed: history.RunAgainText(x.address), Done: doneAnswer,
+	})
+	x.runsAgain = err == nil && !isDone
+	return isDone, err
+}
+
+// forbidsRepetition reports whether the task is a command with repeatable = false.
 func (x *taskRun) forbidsRepetition(l history.IntentLine) bool {
 	isRepeatable, isStated := l.IsRepeatable()
 	return x.t.Type.IsCommand() && isStated && !isRepeatable
@@ -73,9 +87,13 @@ func (x *taskRun) isAssumedDone() bool { return x.past.IsAssumedDone(x.t, x.addr
 // takeAsDone returns the results of a command that the operator has declared done.
 func (x *taskRun) takeAsDone() (cty.Value, error) {
 	x.emitStart(engine.Planned{Summary: "is assumed to be done"})
+	results := x.t.Type.ResultsWithoutAnswer(x.plain)
+	if _, isOpen := x.openIntent(); !isOpen { // it may have finished in an earlier attempt of its phase
+		results = x.past.WithEarlierChange(x.asRepeat(engine.State{}), results)
+	}
 	x.clearOpen()
-	x.how, x.changed = Reconciled, true
-	return x.t.Type.ResultsWithoutAnswer(x.plain), x.recordOverride(x.address + " was declared done")
+	x.how, x.changed, x.isDeclaredDone = Reconciled, true, true
+	return results, x.recordOverride(x.address + " was declared done")
 }
 
 // checkAssumedDone refuses a name that the run has not begun. With --yes, a typing mistake would repeat the command.
@@ -92,8 +110,8 @@ func (r *runner) checkAssumedDone() error {
 
 // hasMissedAnswer reports whether the task is a command of this run that was found done, so that its results are not
 // what the command has answered.
-func (x *taskRun) hasMissedAnswer(results cty.Value) bool {
-	if !x.t.Type.IsCommand() || !x.isChange() || x.leftOut != "" || !results.IsWhollyKnown() {
+func (x *taskRun) hasMissedAnswer() bool {
+	if !x.t.Type.IsCommand() || !x.isChange() || x.leftOut != "" || x.isDeclaredDone {
 		return false
 	}
 	return x.how == Reconciled || (x.how == Already && x.past.WasSent(x.address))
@@ -124,7 +142,7 @@ func (x *taskRun) offerToRunAgain(ctx context.Context, results cty.Value, need s
 		need += fmt.Sprintf(" The old result was written by %s, which will not run again if it has finished.", prose.List(writers))
 	}
 	isDone, err := x.decide(ctx, "A result is lost", Question{
-		Text:  fmt.Sprintf("%s %s has already taken effect. Run it again?", need, x.address),
+		Text:  fmt.Sprintf("%s A task that uses a lost result fails. %s has already taken effect. Run it again?", need, x.address),
 		Typed: history.RunAgainText(x.address), Done: doneAnswer,
 	})
 	x.runsAgain = err == nil && !isDone
@@ -141,6 +159,9 @@ func (x *taskRun) withoutAnswer(ctx context.Context) (cty.Value, error) {
 	if x.runsAgain { // one answer allows one repetition
 		x.runsAgain = false
 		return results, nil
+	}
+	if x.how == Already {
+		results = x.past.WithEarlierChange(x.asRepeat(engine.State{}), results)
 	}
 	need := x.describeNeed(results)
 	if isOpen, _ := x.checkPostconditions(results); isOpen && need == "" {
@@ -225,7 +246,7 @@ func (x *taskRun) adviseOnAnswers(q Question) (text string) {
 		text += " To answer yes, run " + resume("--confirm", q.Typed) + "."
 	}
 	if q.Done != "" {
-		text += " To continue without running the task again, and without its output, run " + resume("--assume-done", x.address) + "."
+		text += " To continue without running the task again, run " + resume("--assume-done", x.address) + "."
 	}
 	return text
 }

@@ -183,7 +183,8 @@ type taskRun struct {
 	holds   []string          // the hosts whose hooks have begun for it
 	round   *groupedRound     // nil if it runs no hooks
 
-	runsAgain bool // it is a command that has taken effect, and is run for its lost results
+	runsAgain      bool // it is a command that has taken effect, and the operator has it run again
+	isDeclaredDone bool // see takeAsDone
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {

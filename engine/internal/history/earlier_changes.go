@@ -45,6 +45,12 @@ func (f *State) findEarlier(r Repeat) (Attempt, bool) {
 	return a, err == nil && len(evaluate.DifferingAttributes(args, r.Args)) == 0
 }
 
+// FindEarlierIntent returns the intent of that change.
+func (f *State) FindEarlierIntent(r Repeat) (IntentLine, bool) {
+	a, found := f.findEarlier(r)
+	return a.intent, found
+}
+
 // FindRemaining returns the plan and the results of a round whose earlier change is still in place and cannot be
 // made twice; false for any other round.
 func (f *State) FindRemaining(r Repeat) (engine.Planned, cty.Value, bool) {
