@@ -67,10 +67,10 @@ var layers = []layer{
 	{path: "engine/internal/lease", ours: append(andContract("evaluate", "history", "outcome"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/planner", ours: append(andContract("evaluate", "history", "managed", "observe", "outcome"), "engine/etcdflags"), others: engineLibraries},
 	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "managed", "outcome", "planner"), "engine/journal"), others: engineLibraries},
-	{path: "engine/internal/redact", ours: andContract("planner"), others: engineLibraries},
+	{path: "engine/internal/redact", ours: andContract("outcome", "planner"), others: engineLibraries},
 	{path: "engine/internal"}, // a new package there needs a row of its own
 	{path: "engine/runs", ours: append(andContract(), "engine/internal/", "engine/journal"), others: engineLibraries},
-	{path: "engine/planfile", ours: []string{"engine", "engine/journal", "engine/runs", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
+	{path: "engine/planfile", ours: []string{"engine", "engine/internal/redact", "engine/journal", "engine/runs", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/enginetest", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "tasks/etcd2", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
