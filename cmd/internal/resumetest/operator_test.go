@@ -42,17 +42,17 @@ const (
 	unknownCode = 5
 )
 
-// answer is a flag of resume, and the address of the task that it is about.
-type answer struct{ flag, address string }
+// answer is a flag of resume with its value, which names a task.
+type answer struct{ flag, value string }
 
-const (
-	assumeDone      = "--assume-done"
-	runAgain        = "--run-again"
-	acceptNewResult = "--accept-new-result"
-)
+func (a answer) declaresDone() bool { return a.flag == "--assume-done" }
+
+func (a answer) runsAgain() bool { return strings.HasSuffix(a.value, " again") }
+
+func (a answer) acceptsNewResult() bool { return strings.HasPrefix(a.value, "use the new result of ") }
 
 var (
-	advisedAnswer = regexp.MustCompile(`(` + assumeDone + `|` + runAgain + `|` + acceptNewResult + `)\s+(?:'([^']+)'|([\w./-]*\w))`)
+	advisedAnswer = regexp.MustCompile(`(--assume-done|--confirm) (?:'([^']+)'|([\w./-]*\w))`)
 	taskName      = regexp.MustCompile(`.*task\.(\w+)`)
 	roundKey      = regexp.MustCompile(`\["([^"]*)"\]`)
 )
@@ -140,7 +140,7 @@ func (o *operator) resume(flags ...string) {
 	for range mostResumes {
 		args := slices.Concat([]string{"resume", "--yes"}, flags, o.playbook.secretVars)
 		for _, a := range given {
-			args = append(args, a.flag, a.address)
+			args = append(args, a.flag, a.value)
 		}
 		faults := len(o.listApplied())
 		end := o.etcdplay(nil, args...)
@@ -161,20 +161,23 @@ func (o *operator) resume(flags ...string) {
 	o.t.Fatalf("the advice has not finished the run after %d resumes", mostResumes)
 }
 
-// chooseAdvice returns one printed answer for each task. It declares a task done whenever that is offered and true.
+// chooseAdvice returns one printed answer for each task. It declares a task done if that is true,
+// unless etcdplay says that the run needs the task's output.
 func (o *operator) chooseAdvice(output string) []answer {
+	output = strings.Join(strings.Fields(output), " ") // messages are wrapped
 	var chosen []answer
 	for _, match := range advisedAnswer.FindAllStringSubmatch(output, -1) {
-		a := answer{flag: match[1], address: match[2] + match[3]}
-		step := stepOf(a.address)
-		isUntrue := a.flag == assumeDone && !o.hasTakenEffect(step)
-		if step == "" || isUntrue {
+		a := answer{flag: match[1], value: match[2] + match[3]}
+		step := stepOf(a.value)
+		needsOutput := strings.Contains(output, "The run needs "+a.value) || strings.Contains(output, a.value+" has already taken effect")
+		isWrong := a.declaresDone() && (needsOutput || !o.hasTakenEffect(step))
+		if step == "" || isWrong {
 			continue
 		}
-		earlier := slices.IndexFunc(chosen, func(c answer) bool { return c.address == a.address })
+		earlier := slices.IndexFunc(chosen, func(c answer) bool { return stepOf(c.value) == step })
 		if earlier < 0 {
 			chosen = append(chosen, a)
-		} else if a.flag == assumeDone {
+		} else if a.declaresDone() {
 			chosen[earlier] = a
 		}
 	}

@@ -76,7 +76,7 @@ func (o *operator) checkFiles(files map[string]string) {
 
 // checkRotation requires the operator's consent if two files have different values of one result.
 func (o *operator) checkRotation(files map[string]string) {
-	if slices.ContainsFunc(o.answers, func(a answer) bool { return a.flag == acceptNewResult }) {
+	if slices.ContainsFunc(o.answers, answer.acceptsNewResult) {
 		return
 	}
 	contents := slices.Collect(maps.Values(files))
@@ -112,7 +112,7 @@ func (o *operator) mayRepeat(step string) bool {
 		return true
 	}
 	return slices.ContainsFunc(o.answers, func(a answer) bool {
-		return a.flag == runAgain && strings.HasPrefix(step, stepOf(a.address))
+		return a.runsAgain() && stepOf(a.value) == name
 	})
 }
 
