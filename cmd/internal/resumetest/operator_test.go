@@ -152,7 +152,9 @@ func (o *operator) resume(flags ...string) {
 			continue
 		}
 		advised := o.chooseAdvice(end.output)
-		if len(advised) == 0 || slices.Equal(advised, given) {
+		// If the output of a task that was declared done is needed after all, the advice is a resume without flags.
+		isStuck := len(advised) == 0 && !slices.ContainsFunc(given, answer.declaresDone)
+		if isStuck || slices.Equal(advised, given) {
 			o.t.Fatalf("resume exited with code %d, and advised no new answer", end.code)
 		}
 		given = advised
