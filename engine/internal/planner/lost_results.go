@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"strings"
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -34,11 +35,11 @@ func (w *planWalk) warnOfRepetition(t *engine.Task, e *Entry, l history.IntentLi
 	if !t.Type.IsCommand() || !e.Needed {
 		return
 	}
-	summary := e.Address + " will run again"
+	summary := fmt.Sprintf("%s will run `%s` again", e.Address, strings.TrimPrefix(e.Summary, "sh: "))
 	detail := "The task was interrupted, and may have taken effect. If it has, resume with --assume-done and the task's name."
 	if isRepeatable, isStated := l.IsRepeatable(); isStated && !isRepeatable {
 		summary += " only if you confirm it"
 		detail += fmt.Sprintf(" The task sets repeatable = false, so --yes does not repeat it; --confirm=%q does.", history.RunAgainText(e.Address))
 	}
-	w.addWarnings(engine.Diagnostics{{Summary: summary + ": " + e.Summary, Detail: detail}})
+	w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}})
 }
