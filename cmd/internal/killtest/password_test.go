@@ -52,12 +52,16 @@ func TestReleasedMaskedRunAborts(t *testing.T) {
 	if !strings.Contains(out, "demo-(sensitive)-2") {
 		t.Fatalf("the release has not masked the host's name:\n%s", out)
 	}
-	_, out = s.etcdplay(nil, "abort", "--yes", id) // its exit code tells whether it had to skip a task
-	t.Log(out)
+	// The release has also withheld results that the open task needs, so the new learner has to stay.
+	code, out := s.etcdplay(nil, "abort", "--yes", id)
+	namesRest := strings.Contains(out, "task.undo_add: this cleanup was skipped") && strings.Contains(out, "etcdplay run remove-member")
+	if code == 0 || !namesRest {
+		t.Errorf("abort exits with code %d, want a failure that says what is left to do:\n%s", code, out)
+	}
 	if _, status := s.etcdplay(nil, "status", id); !strings.Contains(status, id+": aborted") {
 		t.Fatalf("the run is still open:\n%s", status)
 	}
-	s.expectMemberCount(2)
+	s.expectMemberCount(3)
 }
 
 func (s *scenario) replaceWrecked(env string, want int) string {
