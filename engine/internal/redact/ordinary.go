@@ -179,6 +179,9 @@ func (s *Scrubber) noteEchoes(t *engine.Type, results cty.Value) {
 // Derived masks the ordinary secrets in a text that a playbook has computed, perhaps from a command's output.
 // Such results have no marks, so they are recognized by their words.
 func Derived(s *Scrubber, text string) string {
+	if s == nil {
+		return text
+	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	r := s.replacers
