@@ -76,6 +76,8 @@ func (x *taskRun) recoverResults(ctx context.Context, l history.DoneLine, record
 	case !x.t.Type.Recalls() && !x.findUsers(lost...).Exist():
 	case recovery == history.ByReading:
 		now = x.readLost(ctx, recorded)
+	case recovery == history.ByPlanning:
+		now = x.predictLost(ctx, l)
 	case recovery == history.ByOutputs:
 		now, err = x.evaluateLostOutputs(ctx, lost)
 	case recovery == history.ByRunning:
@@ -131,13 +133,41 @@ func (x *taskRun) readLost(ctx context.Context, recorded cty.Value) cty.Value {
 		return results, nil
 	})
 	if err != nil {
-		x.warn(engine.Diagnostic{
-			Severity: engine.Warning, Summary: "A sensitive result cannot be read again",
-			Detail: fmt.Sprintf("The run journal does not keep the sensitive results of %s, and reading them again failed: %s. Tasks and outputs that use them will fail.",
-				x.address, prose.OneLine(err.Error())),
-		})
+		x.warnOfUnread(err)
 	}
 	return now
+}
+
+func (x *taskRun) warnOfUnread(err error) {
+	x.warn(engine.Diagnostic{
+		Severity: engine.Warning, Summary: "A sensitive result cannot be read again",
+		Detail: fmt.Sprintf("The run journal does not keep the sensitive results of %s, and reading them again failed: %s. Tasks and outputs that use them will fail.",
+			x.address, prose.OneLine(err.Error())),
+	})
+}
+
+// predictLost plans a finished change again, which yields results such as the checksum of a file. It returns those
+// that are proven to be the lost ones.
+func (x *taskRun) predictLost(ctx context.Context, l history.DoneLine) cty.Value {
+	predicted, err := x.readWith(ctx, func(ctx context.Context, look engine.Look) (cty.Value, error) {
+		state, err := x.t.Type.Observe(ctx, look, x.plain)
+		if err != nil {
+			return cty.NilVal, err
+		}
+		_, results := x.planNow(state)
+		return results, nil
+	})
+	if err != nil {
+		x.warnOfUnread(err)
+		return cty.NilVal
+	}
+	differing, unverified := l.CompareLost(predicted)
+	proven := map[string]cty.Value{}
+	for _, name := range lists.Without(l.ListLost(), slices.Concat(differing, unverified)...) {
+		proven[name] = predicted.GetAttr(name)
+		x.scrub.AddValue(proven[name].Mark(engine.Sensitive))
+	}
+	return cty.ObjectVal(proven)
 }
 
 // evaluateLostOutputs computes the lost outputs of a finished call that are still used, from the results of its tasks.

@@ -34,26 +34,28 @@ func (x *taskRun) failOpen(ctx context.Context, l history.IntentLine) (v cty.Val
 	if slices.Contains(x.env.AssumeDone, x.address) {
 		return cty.NilVal, false, fmt.Errorf("%w: --assume-done is only for commands, such as exec and http", ErrUnknownEffect)
 	}
-	q := Question{Repeats: true, Text: x.address + " was started, but its result was not recorded and cannot be checked. "}
+	q := Question{Repeats: true, Text: x.address + " was started, but its result was not recorded and cannot be checked."}
+	need := ""
 	if x.t.Type.IsCommand() {
 		if isRepeatable, _ := l.IsRepeatable(); isRepeatable {
 			return cty.NilVal, false, nil
 		}
 		q.Done = doneAnswer
-		if need := x.describeNeed(x.t.Type.ResultsWithoutAnswer(x.plain)); need != "" {
-			q.Text += need + " "
-		}
+		need = x.describeNeed(x.t.Type.ResultsWithoutAnswer(x.plain))
 		if x.forbidsRepetition(l) {
 			q.Typed = history.RunAgainText(x.address)
 		}
 	}
-	q.Text += "Run it again?"
+	if need != "" {
+		need = " " + need
+	}
+	q.Text += need + " Run it again?"
 	isDone, err := x.ask(ctx, q)
 	if errors.Is(err, ErrState) {
 		return cty.NilVal, false, err
 	}
 	if err != nil {
-		return cty.NilVal, false, fmt.Errorf("%w: its result was not recorded and cannot be checked: %w.%s", ErrUnknownEffect, err, x.adviseOnAnswers(q))
+		return cty.NilVal, false, fmt.Errorf("%w: its result was not recorded and cannot be checked: %w.%s%s", ErrUnknownEffect, err, need, x.adviseOnAnswers(q))
 	}
 	if !isDone {
 		return cty.NilVal, false, nil

@@ -129,7 +129,7 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 		Elapsed: x.env.now().Sub(x.began), Budget: after, Members: members, At: x.env.now(),
 	}
 	isShared := x.env.Fleet.Mirror != nil // readers of that store could try passwords
-	if !isShared && history.RecoveryOf(x.t, line) != history.NoRecovery {
+	if !isShared {
 		line.SumLost(results)
 	}
 	if x.isChange() {

@@ -134,7 +134,7 @@ type DoneLine struct {
 	Budget  *world.Budget  `json:"budget,omitempty"`  // afterwards, if the task changed it
 	Members *MembersLine   `json:"members,omitempty"` // expected afterwards, if the task changed them
 	At      time.Time      `json:"at"`
-	// Sums has salted checksums of the sensitive results that a resume can get again.
+	// Sums has salted checksums of the sensitive results.
 	Sums map[string]secret.Sum `json:"sums,omitempty"`
 }
 

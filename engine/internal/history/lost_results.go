@@ -34,8 +34,9 @@ type Recovery int
 const (
 	NoRecovery Recovery = iota
 	ByReading
-	ByRunning // only if the operator agrees
-	ByOutputs // of a called playbook, from the results of its tasks
+	ByRunning  // only if the operator agrees
+	ByPlanning // if the plan of the finished change predicts the value that has the recorded checksum
+	ByOutputs  // of a called playbook, from the results of its tasks
 )
 
 // RecoveryOf returns how the lost results of a finished round can be had again.
@@ -47,6 +48,8 @@ func RecoveryOf(t *engine.Task, l DoneLine) Recovery {
 		return ByReading
 	case t.Type.IsCommand():
 		return ByRunning
+	case len(l.Sums) > 0 && t.Type.Role == engine.Plain:
+		return ByPlanning
 	}
 	return NoRecovery
 }
