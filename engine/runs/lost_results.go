@@ -66,6 +66,7 @@ func (x *taskRun) recoverResults(ctx context.Context, l history.DoneLine, record
 	recorded = fillUnknown(recorded, x.results[x.address])
 	x.mu.Unlock()
 	lost := evaluate.ListUnknown(recorded)
+	x.maskSecrets(recorded) // so the scrubber learns the same names and paths as without the interruption
 	if len(lost) == 0 {
 		return recorded, nil
 	}

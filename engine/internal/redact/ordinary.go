@@ -155,7 +155,8 @@ func (s *Scrubber) outside(text string) string {
 	return masked // so a diff can still show that another secret changes
 }
 
-// noteEchoes remembers the words with an ordinary secret in those results that are from outside.
+// noteEchoes remembers the words with an ordinary secret in those results that are from outside. A host name
+// or a path that etcdplay knew before does not become a secret because a command prints it too.
 func (s *Scrubber) noteEchoes(t *engine.Type, results cty.Value) {
 	ordinary := s.current().ordinary
 	plain, _ := results.UnmarkDeep()
@@ -165,12 +166,17 @@ func (s *Scrubber) noteEchoes(t *engine.Type, results cty.Value) {
 		s.echoed = map[string]bool{}
 	}
 	for path, v := range cty.DeepValues(plain) {
-		if !isText(v) || !isOutsideResult(t, path) || ordinary.mask(v.AsString()) == v.AsString() {
+		if !isText(v) || ordinary.mask(v.AsString()) == v.AsString() {
 			continue
 		}
 		for _, m := range word.FindAllStringSubmatch(v.AsString(), -1) {
-			if ordinary.mask(m[0]) != m[0] {
+			masked := ordinary.mask(m[0])
+			_, isNoted := s.echoed[m[0]]
+			switch {
+			case masked == secret.Masked && isOutsideResult(t, path): // the secret itself
 				s.echoed[m[0]] = true
+			case masked != m[0] && !isNoted:
+				s.echoed[m[0]] = isOutsideResult(t, path) && !s.names[m[0]]
 			}
 		}
 	}
