@@ -65,8 +65,10 @@ func Run(ctx context.Context, s Start) (conn.Result, error) {
 		go o.collect()
 	}
 	killed := make(chan struct{})
+	hasSurvivor := false
 	stop := context.AfterFunc(ctx, func() {
 		defer close(killed)
+		hasSurvivor = outlivesKill(cmd.Process.Pid)
 		// An error means that the group has ended already.
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	})
@@ -78,7 +80,7 @@ func Run(ctx context.Context, s Start) (conn.Result, error) {
 	if !stop() {
 		<-killed
 		kind := conn.ErrOutcomeUnknown
-		if stdout.isClosed && stderr.isClosed { // else a child has survived, in another group or as another user
+		if !hasSurvivor && stdout.isClosed && stderr.isClosed { // else a child has survived, in another group or as another user
 			kind = conn.ErrKilled
 		}
 		return conn.Result{}, fmt.Errorf("%w: %s was killed: %w", kind, s.Argv[0], context.Cause(ctx))
