@@ -163,6 +163,7 @@ func listProblems(results cty.Value) string {
 }
 
 func (x *taskRun) checkUntil(e engine.Expr, results cty.Value) error {
+	x.maskSecrets(results) // the error may quote them
 	self := evaluate.WithStatus(results, OK)
 	v, ds := e.Eval(x.scope.With(func(s *engine.Scope) { s.Self = self }))
 	if ds.HasErrors() {
@@ -225,7 +226,7 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 		x.emitStart(engine.Planned{})
 		return cty.NilVal, nil, err
 	}
-	if x.isAssumedDone() && x.isChange() {
+	if x.isChange() && x.useAssumedDone() {
 		v, err := x.takeAsDone()
 		return v, x.advanceBy(v), err
 	}
@@ -323,7 +324,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		plain, _ := predicted.UnmarkDeep()
 		return x.past.WithEarlierChange(repeat, predicted), x.verify(ctx, look, plain)
 	}
-	if isDone, err := x.confirmSecondRun(ctx, repeat); err != nil {
+	if isDone, err := x.confirmSecondRun(ctx); err != nil {
 		return cty.NilVal, err
 	} else if isDone {
 		return x.takeAsDone()
@@ -332,6 +333,8 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		if err := x.checkAgainstPlan(&predicted); err != nil {
 			return cty.NilVal, err
 		}
+	}
+	if x.attempt == 1 || x.runsAgain { // then the first attempt may only have found the command done
 		if err := x.refuseUnapproved(predicted); err != nil {
 			return cty.NilVal, err
 		}

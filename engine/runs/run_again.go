@@ -64,14 +64,14 @@ func (x *taskRun) failOpen(ctx context.Context, l history.IntentLine) (v cty.Val
 	return v, true, err
 }
 
-// confirmSecondRun asks before a phase that begins again repeats a finished command with repeatable = false.
-func (x *taskRun) confirmSecondRun(ctx context.Context, repeat history.Repeat) (isDone bool, err error) {
-	earlier, hasRun := x.past.FindEarlierIntent(repeat)
+// confirmSecondRun asks before a resume repeats a command with repeatable = false that has taken effect.
+func (x *taskRun) confirmSecondRun(ctx context.Context) (isDone bool, err error) {
+	earlier, hasRun := x.past.FindEarlierIntent(x.address)
 	if !hasRun || !x.forbidsRepetition(earlier) || x.runsAgain || x.place != engine.InPhase {
 		return false, nil
 	}
 	isDone, err = x.decide(ctx, "A command would run twice", Question{
-		Text:  x.address + " has already run, and sets repeatable = false. Its phase begins again, because the cleanup may have undone it. Run it again?",
+		Text:  x.address + " has already run, and sets repeatable = false. It is due again, because its check has failed or a cleanup may have undone it. Run it again?",
 		Typed: history.RunAgainText(x.address), Done: doneAnswer,
 	})
 	x.runsAgain = err == nil && !isDone
@@ -85,6 +85,16 @@ func (x *taskRun) forbidsRepetition(l history.IntentLine) bool {
 }
 
 func (x *taskRun) isAssumedDone() bool { return x.past.IsAssumedDone(x.t, x.address, x.env.AssumeDone) }
+
+// useAssumedDone is isAssumedDone, but true only once for each round. The operator speaks of the execution that has
+// stopped. A cleanup task is due again after its phase was repeated, and then has to run.
+func (x *taskRun) useAssumedDone() bool {
+	if !x.isAssumedDone() {
+		return false
+	}
+	_, wasUsed := x.assumed.LoadOrStore(x.address, true)
+	return !wasUsed
+}
 
 // takeAsDone returns the results of a command that the operator has declared done.
 func (x *taskRun) takeAsDone() (cty.Value, error) {

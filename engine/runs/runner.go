@@ -54,6 +54,7 @@ type runner struct {
 	confirming       sync.Mutex // the rounds of a parallel task ask about a loss only once
 	first            sync.Map   // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
+	assumed sync.Map // the addresses for which Env.AssumeDone has been used
 	answers []string // the flags that repeat the operator's decisions on commands and results; guarded by confirming
 
 	mu       sync.Mutex

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"slices"
+
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -45,10 +47,18 @@ func (f *State) findEarlier(r Repeat) (Attempt, bool) {
 	return a, err == nil && len(evaluate.DifferingAttributes(args, r.Args)) == 0
 }
 
-// FindEarlierIntent returns the intent of that change.
-func (f *State) FindEarlierIntent(r Repeat) (IntentLine, bool) {
-	a, found := f.findEarlier(r)
-	return a.intent, found
+// FindEarlierIntent returns the intent of an unfinished round that has already taken effect, with any arguments: its
+// phase begins again, or its check has failed after the change.
+func (f *State) FindEarlierIntent(address string) (IntentLine, bool) {
+	if a, found := f.earlier[address]; found {
+		return a.intent, true
+	}
+	for _, a := range slices.Backward(f.Attempts) {
+		if a.intent.Task == address {
+			return a.intent, a.Fail.Effect == EffectThere
+		}
+	}
+	return IntentLine{}, false
 }
 
 // FindRemaining returns the plan and the results of a round whose earlier change is still in place and cannot be

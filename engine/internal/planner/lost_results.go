@@ -1,8 +1,9 @@
 package planner
 
 import (
-	"strings"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
@@ -42,4 +43,9 @@ func (w *planWalk) warnOfRepetition(t *engine.Task, e *Entry, l history.IntentLi
 		detail += fmt.Sprintf(" The task sets repeatable = false, so --yes does not repeat it; --confirm=%q does.", history.RunAgainText(e.Address))
 	}
 	w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}})
+}
+
+// hasEntry reports whether the round is planned already, as a cleanup task is before its phase begins again.
+func hasEntry(entries []Entry, address string) bool {
+	return slices.ContainsFunc(entries, func(e Entry) bool { return e.Address == address })
 }

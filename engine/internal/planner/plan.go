@@ -31,8 +31,12 @@ type Plan struct {
 	Failed engine.Diagnostics
 	Notes  engine.Diagnostics // warnings
 
-	cause error // why Failed is set, for the exit code; nil if it is not
+	cause    error   // why Failed is set, for the exit code; nil if it is not
+	rejected []Entry // tasks whose results fail their postconditions
 }
+
+// ListEvaluated returns the entries, and the tasks whose results only a finding may quote. All may have secrets.
+func ListEvaluated(p *Plan) []Entry { return slices.Concat(p.Entries, p.rejected) }
 
 // ChangesSomething reports whether the run would change anything if no task of it fails.
 func (p *Plan) ChangesSomething() bool {

@@ -49,7 +49,7 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	if t.Type.Role == engine.Confirm && f.Answers[r.Address].Yes {
 		e.Recorded = true
 	}
-	if f.IsAssumedDone(t, r.Address, w.env.AssumeDone) {
+	if f.IsAssumedDone(t, r.Address, w.env.AssumeDone) && !hasEntry(w.plan.Entries[:begun], r.Address) {
 		e.Needed, e.Summary = false, "is assumed to be done: "+e.Summary
 	}
 	if !isOpen || t.Call != nil {

@@ -102,11 +102,12 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 	}
 	results = evaluate.WithStatus(results, outcome.OK)
-	if err := w.planPostconditions(t, e, s, results); err != nil {
-		return cty.NilVal, err
-	}
 	e.Results = evaluate.MarkWithheld(t, results)
 	e.Secrets = append(e.Secrets, evaluate.ListInnerSecrets(t, results)...)
+	if err := w.planPostconditions(t, e, s, results); err != nil {
+		w.plan.rejected = append(w.plan.rejected, *e)
+		return cty.NilVal, err
+	}
 	w.noteOwn(t, e)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return results, nil

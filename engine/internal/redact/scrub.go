@@ -189,7 +189,7 @@ func (s *Scrubber) AddInput(in engine.Input) {
 // AddPlan adds every secret of a plan, since a summary or a diff may quote one.
 func (s *Scrubber) AddPlan(p *planner.Plan) {
 	AddProgram(s, p.Program)
-	for _, e := range p.Entries {
+	for _, e := range planner.ListEvaluated(p) {
 		s.AddValue(e.Args)
 		s.AddResults(e.Definition, e.Results)
 		s.addAll(e.Secrets)
