@@ -21,9 +21,10 @@ const (
 	commands   = "engine/advice"     // and this one
 	machines   = "engine/locality"   // and this one
 	reader     = "engine/input"      // and this one
+	versions   = "engine/releases"   // and this one
 )
 
-var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader}
+var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader, versions}
 
 // layer says what the packages below one path may import: of this module, and of
 // others. A package belongs to the first layer whose path fits.
@@ -47,7 +48,7 @@ var layers = []layer{
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/etcdflags", others: []string{"github.com/agext/levenshtein"}},
-	{path: "engine/releases", others: []string{"github.com/hashicorp/go-version"}},
+	{path: versions, others: []string{"github.com/hashicorp/go-version"}},
 	{path: lazyRegexp},
 	{path: "engine/signing"},
 	{path: "engine/pki", ours: []string{"engine/conn", "engine/signing"}},
@@ -56,7 +57,7 @@ var layers = []layer{
 	{path: "engine/internal/disktest", ours: []string{"engine/conn/conntest"}},
 	{path: "engine/conn/local", ours: []string{"engine/conn", "engine/conn/internal"}, others: connLibraries},
 	{path: "engine/conn/ssh", ours: []string{"engine/conn", "engine/conn/internal"}, others: append([]string{"github.com/klauspost/compress"}, connLibraries...)},
-	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local", "engine/signing"}, others: append([]string{"golang.org/x/mod/semver"}, connLibraries...)},
+	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local", "engine/signing"}, others: connLibraries},
 	{path: "engine/conn/internal", ours: []string{"engine/conn"}, others: connLibraries},
 	{path: "engine/conn", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/internal/outcome", ours: andContract(), others: engineLibraries},
@@ -76,10 +77,10 @@ var layers = []layer{
 	{path: "tasks/etcd2", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: inCheck + "facts", ours: append([]string{"tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...)},
 	{path: inCheck + "factstest", ours: []string{inCheck + "facts", "engine", "engine/world", "tasks/etcd"}},
-	{path: inCheck + "flaws", ours: []string{"engine/releases"}, others: []string{"github.com/hashicorp/go-version"}},
+	{path: inCheck + "flaws"},
 	{path: inCheck + "probe", ours: append([]string{inCheck + "facts", "tasks/etcdunit"}, tasksMay...)},
 	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "engine/conn/ssh", "tasks/etcd2", "tasks/salvage", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/onhost", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
-	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...), others: []string{"github.com/hashicorp/go-version"}},
+	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...)},
 	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/progress", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
 	{path: "tasks/check", ours: append([]string{inCheck, "tasks/internal/recovery", "tasks/backup", "tasks/configure", "tasks/etcd"}, tasksMay...)},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
@@ -118,10 +119,10 @@ var layers = []layer{
 	{path: "tasks/internal/lineage", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
 	{path: "tasks/internal/datatrial", ours: []string{"engine", "engine/conn", "engine/size", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}},
 	{path: "tasks/internal/datamove", ours: append([]string{"tasks/configure", "tasks/etcdunit"}, tasksMay...)},
-	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/internal/keys", ours: append([]string{"engine/journal", "tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/internal/snapstream", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync", "golang.org/x/text"}, taskLibraries...)},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
-	{path: "tasks/internal/recorder", ours: append([]string{"tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
+	{path: "tasks/internal/recorder", ours: append([]string{"engine/journal", "tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/v2data", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/onhost"}, tasksMay...), others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/snapstream", others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
@@ -129,7 +130,7 @@ var layers = []layer{
 	{path: "tasks/internal/segment", others: []string{"filippo.io/age", "github.com/klauspost/compress"}},
 	{path: "tasks/internal/packing", ours: []string{"engine", "tasks/internal"}, others: []string{"github.com/klauspost/compress"}},
 	{path: "tasks/internal", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty", "google.golang.org/protobuf/encoding/protowire"}},
-	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...), others: []string{"golang.org/x/mod/semver"}},
+	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/configure", "tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/network", ours: append([]string{"tasks/etcd"}, tasksMay...), others: []string{"golang.org/x/net/http"}},
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
@@ -139,13 +140,13 @@ var layers = []layer{
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
 	{path: "tasks/snapshot/internal/dbfile", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/packing", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
-	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/snapshot/", "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/internal/survey", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress/zstd", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
+	{path: "tasks/snapshot", ours: append(tasksMay, "engine/journal", "tasks/snapshot/", "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/internal/survey", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress/zstd", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
 	{path: "tasks/salvage/internal", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "google.golang.org/protobuf"}},
-	{path: "tasks/salvage", ours: append([]string{"tasks/salvage/", "tasks/backup", "tasks/internal/packing", "tasks/onhost"}, tasksMay...)},
+	{path: "tasks/salvage", ours: append([]string{"engine/journal", "tasks/salvage/", "tasks/backup", "tasks/internal/packing", "tasks/onhost"}, tasksMay...)},
 	{path: "tasks/keyspace", ours: []string{"engine", "tasks/internal", "tasks/internal/keys", "tasks/internal/keyset", "tasks/internal/keysource"}},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},
-	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/releases", "engine/size", "engine/world"}, others: []string{
+	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/size", "engine/world"}, others: []string{
 		"github.com/goccy/go-yaml",
 		"github.com/hashicorp/hcl/v2", "github.com/hashicorp/go-version", "github.com/zclconf/go-cty",
 		"github.com/agext/levenshtein", "github.com/mitchellh/go-wordwrap", "golang.org/x/text",
@@ -170,7 +171,7 @@ var layers = []layer{
 	{path: inner + "playbookcmd", ours: append([]string{inner + "lsp"}, commandsMay...), any: true},
 	{path: inner + "schedulecmd", ours: commandsMay, any: true},
 	{path: inner + "fleetcmd", ours: commandsMay, any: true},
-	{path: inner + "fault", ours: libraries, others: []string{"go.etcd.io/etcd/api/v3", "go.etcd.io/etcd/client/v3", "golang.org/x/mod", "golang.org/x/sync"}},
+	{path: inner + "fault", ours: libraries, others: []string{"go.etcd.io/etcd/api/v3", "go.etcd.io/etcd/client/v3", "golang.org/x/sync"}},
 	{path: inner + "sandboxcmd", ours: append([]string{inner + "fault"}, commandsMay...), any: true},
 	{path: inner + "rehearsecmd", ours: append([]string{inner + "sandboxcmd"}, commandsMay...), any: true},
 	{path: inner + "testcmd", ours: append([]string{inner + "sandboxcmd"}, commandsMay...), any: true},
@@ -209,10 +210,10 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
-		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",
+		"github.com/coreos/go-systemd/v22", "github.com/prometheus/",
 	}
 	engineLibraries = []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}
 	connLibraries   = []string{

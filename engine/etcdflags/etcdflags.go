@@ -6,20 +6,20 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/agext/levenshtein"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
-// releases are the releases in flagTable, which was made from 3.4.23, 3.5.35, 3.6.16
+// tabled are the releases in flagTable, which was made from 3.4.23, 3.5.35, 3.6.16
 // and 3.7.3.
-var releases = []string{"3.4", "3.5", "3.6", "3.7"}
+var tabled = []string{"3.4", "3.5", "3.6", "3.7"}
 
 // Releases lists the minor releases that are known, oldest first.
-func Releases() []string { return slices.Clone(releases) }
+func Releases() []string { return slices.Clone(tabled) }
 
 // Of lists the flags of a minor release, sorted; nil if the release is not
 // known.
@@ -49,12 +49,8 @@ func Name(text string) string {
 // Release returns the minor release of a version: "3.6" for "v3.6.16-amd64". ok is
 // false if the version cannot be parsed or its release is not in the table.
 func Release(version string) (release string, ok bool) {
-	parts := strings.Split(strings.TrimPrefix(version, "v"), ".")
-	if len(parts) < 2 {
-		return "", false
-	}
-	release = parts[0] + "." + strings.TrimRight(strings.SplitN(parts[1], "-", 2)[0], " ")
-	return release, slices.Contains(releases, release)
+	release = releases.Minor(version)
+	return release, slices.Contains(tabled, release)
 }
 
 // Has reports whether a release has a flag, at least in its newest patch release. For a
@@ -66,7 +62,7 @@ func Has(release, flag string) bool {
 
 // IsKnown reports whether any release has a flag.
 func IsKnown(flag string) bool {
-	return slices.ContainsFunc(releases, func(release string) bool { return Has(release, flag) })
+	return slices.ContainsFunc(tabled, func(release string) bool { return Has(release, flag) })
 }
 
 // Since returns the patch release that added a flag to the release of a version, such as
@@ -82,13 +78,11 @@ func Since(version, flag string) string {
 
 // patchOf returns the third number of a version.
 func patchOf(version string) (patch int, ok bool) {
-	parts := strings.Split(version, ".")
-	if len(parts) < 3 {
+	n := releases.Numbers(version)
+	if len(n) < 3 {
 		return 0, false
 	}
-	digits := len(parts[2]) - len(strings.TrimLeft(parts[2], "0123456789"))
-	patch, err := strconv.Atoi(parts[2][:digits])
-	return patch, err == nil
+	return n[2], true
 }
 
 // laterFlags maps releases to the flags that they did not have from the beginning, with the
@@ -129,12 +123,12 @@ func Advice(release, flag string) string {
 	case flag == "max-learners":
 		return release + " allows only one learner; promote or remove the others, then remove the flag."
 	}
-	known := lists.Filter(releases, func(r string) bool { return Has(r, flag) })
+	known := lists.Filter(tabled, func(r string) bool { return Has(r, flag) })
 	switch {
 	case len(known) == 0 && closest(flag) != "":
 		return "Did you mean --" + closest(flag) + "?"
 	case len(known) == 0:
-		return "No etcd version since " + releases[0] + " has it; remove it."
+		return "No etcd version since " + tabled[0] + " has it; remove it."
 	case known[0] > release:
 		return "It was added in " + known[0] + "; remove it, or run that version."
 	}

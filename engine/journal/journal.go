@@ -1,6 +1,7 @@
 // Package journal writes and reads the append-only record of one run: lines chained
 // by a checksum, each on disk before Append returns. It knows files and bytes, and
-// how values are encoded. It must not know what the records mean.
+// how values are encoded. It must not know what the records mean. ReplaceFile writes
+// other local files that must survive a power cut.
 //
 // A line is
 //

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -54,5 +55,32 @@ func TestSyncOrder(t *testing.T) {
 		sync state/runs/r/journal
 		create state/runs/r/note
 		write state/runs/r/note
+	`)
+}
+
+func TestReplaceFileSyncOrder(t *testing.T) {
+	disktest.Check(t, func(dir string) {
+		path := filepath.Join(dir, "owner")
+		if err := ReplaceFile(path, []byte("old")); err != nil {
+			t.Fatal(err)
+		}
+		full := errors.New("the disk is full")
+		err := ReplaceFileWith(path, 0o600, func(*os.File) error { return full })
+		if !errors.Is(err, full) {
+			t.Errorf("got %v, want %v", err, full)
+		}
+		if got, err := os.ReadFile(path); string(got) != "old" {
+			t.Errorf("got %q, %v, want the old content", got, err)
+		}
+	}, `
+		create TEMP
+		write TEMP
+		sync TEMP
+		rename TEMP owner
+		sync .
+
+		# A failed write renames nothing, and leaves nothing behind.
+		create TEMP
+		unlink TEMP
 	`)
 }

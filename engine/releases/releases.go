@@ -1,9 +1,11 @@
 // Package releases knows the releases of etcd, and what can go wrong on the way from one
 // minor release to the next. It is a fixed table: it must not run etcd, read files or observe
-// a cluster. Begin with Path and Traps.
+// a cluster. Begin with Path and Traps. Other packages read and compare versions with Minor and IsAtLeast.
 package releases
 
-import "slices"
+import (
+	"slices"
+)
 
 // newest has the newest patch release of each minor release, the oldest first. Path plans
 // its stops with it. For a new patch release, change its line here. A new minor release is

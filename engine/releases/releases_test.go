@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/etcdplay/etcdplay/engine/etcdflags"
 )
 
 func TestPath(t *testing.T) {
@@ -110,9 +108,6 @@ func TestPath(t *testing.T) {
 
 // TestTable has what Path and others rely on.
 func TestTable(t *testing.T) {
-	if !slices.Equal(minors(), etcdflags.Releases()) {
-		t.Errorf("%v are known here, and the flags of %v", minors(), etcdflags.Releases())
-	}
 	for i, r := range newest {
 		if found := slices.Concat(atLeaving(mustParse(r)), atArrival(mustParse(r))); len(found) > 0 {
 			t.Errorf("%s is the newest release, and has the trap %s", r, found[0].Code)
@@ -139,14 +134,6 @@ func TestTable(t *testing.T) {
 			t.Errorf("%s lacks a source or a sentence: %+v", trap.Code, trap)
 		}
 	}
-}
-
-func minors() []string {
-	var all []string
-	for _, r := range newest {
-		all = append(all, mustParse(r).minor)
-	}
-	return all
 }
 
 func FuzzPath(f *testing.F) {

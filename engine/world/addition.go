@@ -2,10 +2,10 @@ package world
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // MaxLearners is how many learners etcd allows by default.
@@ -65,7 +65,7 @@ func (c *Cluster) MayAdd(a Addition) Verdict {
 
 func (c *Cluster) checkLearnerLimit(b Budget) Check {
 	for _, m := range c.Members {
-		if m.Version != "" && isBefore(m.Version, 3, 4) {
+		if m.Version != "" && !releases.IsAtLeast(m.Version, "3.4") {
 			return Check{
 				ID:   "Q4",
 				Text: fmt.Sprintf("%s runs etcd %s, which does not support learners", m.Label(), m.Version),
@@ -117,43 +117,12 @@ func (c *Cluster) checkAdditionOrder(b Budget) Check {
 
 // wantsAllConnected reports whether an etcd of this version accepts an addition
 // only while every voter has been connected for 5 s: all before 3.5.30, and 3.6
-// before 3.6.11. A version that cannot be parsed counts as a recent one.
+// before 3.6.11. A version that cannot be parsed counts as an old one.
 func wantsAllConnected(version string) bool {
-	n, ok := parseVersion(version)
-	switch {
-	case !ok:
-		return false
-	case n[0] != 3:
-		return n[0] < 3
-	case n[1] == 5:
-		return n[2] < 30
-	case n[1] == 6:
-		return n[2] < 11
+	if releases.Minor(version) == "3.5" {
+		return !releases.IsAtLeast(version, "3.5.30")
 	}
-	return n[1] < 5
-}
-
-// isBefore reports whether an etcd of this version is older than the release major.minor.
-// A version that cannot be parsed is not.
-func isBefore(version string, major, minor int) bool {
-	n, ok := parseVersion(version)
-	return ok && (n[0] < major || (n[0] == major && n[1] < minor))
-}
-
-func parseVersion(version string) (n [3]int, ok bool) {
-	parts := strings.SplitN(version, ".", 3)
-	if len(parts) != 3 {
-		return n, false
-	}
-	for i, p := range parts {
-		p, _, _ = strings.Cut(p, "-")
-		v, err := strconv.Atoi(p)
-		if err != nil {
-			return n, false
-		}
-		n[i] = v
-	}
-	return n, true
+	return !releases.IsAtLeast(version, "3.6.11")
 }
 
 // checkUniqueness is the part of Q16 that can be checked before the addition: no

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // To serve, to be healthy and to have an alarm are three different things. A member
@@ -137,7 +138,7 @@ func (c *Cluster) AlarmAdvice(latest int64) []Advice {
 // the endpoint of a member that serves, and with what the cluster wants of its clients.
 func (c *Cluster) Etcdctl(command string) string {
 	words := []string{"etcdctl"}
-	if slices.ContainsFunc(c.Members, func(m Member) bool { return m.Version != "" && isBefore(m.Version, 3, 4) }) {
+	if slices.ContainsFunc(c.Members, func(m Member) bool { return m.Version != "" && !releases.IsAtLeast(m.Version, "3.4") }) {
 		words = []string{"ETCDCTL_API=3", "etcdctl"} // its default was API 2
 	}
 	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Health == Healthy && len(m.ClientURLs) > 0 }); i >= 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // A downgrade begins with a request that names the minor release to which the cluster has to
@@ -84,7 +85,8 @@ var noDowngrade = "restore the snapshot that was taken before the upgrade, with 
 func (c *Cluster) checkDowngrade(to string) Check {
 	q := Check{ID: "can-downgrade"}
 	from := c.LowestRelease()
-	n, _ := parseVersion(from)
+	var n [2]int
+	copy(n[:], releases.Numbers(from))
 	below := fmt.Sprintf("%d.%d.0", n[0], n[1]-1)
 	silent := slices.IndexFunc(c.Members, func(m Member) bool { return m.Version == "" })
 	switch {
@@ -99,14 +101,14 @@ func (c *Cluster) checkDowngrade(to string) Check {
 		q.Holds, q.Text = true, fmt.Sprintf("the downgrade to %s is in progress", minor(to))
 	case from == to:
 		q.Holds, q.Text = true, fmt.Sprintf("a member runs %s already, so the others can too", minor(to))
-	case !isBefore(to, n[0], n[1]):
+	case !releases.IsBefore(to, releases.Minor(from)):
 		q.Text = fmt.Sprintf("%s is newer than %s, which the cluster runs", minor(to), minor(from))
 		q.Help = "this is an upgrade: " + advice.Run("upgrade", "to="+minor(to))
-	case isBefore(from, 3, 6) && to == "3.4.0":
+	case releases.IsBefore(from, "3.6") && to == "3.4.0":
 		q.Text = "etcd 3.5 accepts a downgrade request but never acts on it, and from then on none of its members could be restarted"
 		q.Help = "no downgrade request is needed: unless authentication is on, switch the members, one at a time, to etcd 3.4.32 or later with the setting next-cluster-version-compatible=true; " +
 			"or " + noDowngrade
-	case isBefore(from, 3, 6):
+	case releases.IsBefore(from, "3.6"):
 		q.Text = fmt.Sprintf("etcd %s does not support downgrades", minor(from))
 		q.Help = noDowngrade
 	case c.mixedReleases() != "":

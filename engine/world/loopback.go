@@ -19,19 +19,30 @@ import (
 const LoopbackPeer = "peers-can-connect"
 
 // IsOwnName reports whether the host of a URL is any machine's name for itself, or means all its addresses.
-func IsOwnName(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	if err != nil {
-		return strings.EqualFold(host, "localhost")
-	}
-	return ip.IsLoopback() || ip.IsUnspecified()
+func IsOwnName(host string) bool { return IsLoopback(host) || isUnspecified(host) }
+
+// IsLoopback reports whether the host of a URL is localhost or any loopback address.
+func IsLoopback(host string) bool {
+	ip, _ := netip.ParseAddr(host) // a name gives the zero address
+	return ip.IsLoopback() || IsLocalhost(host)
+}
+
+// IsLocalhost reports whether the host of a URL is localhost or one of its two addresses. Other loopback addresses can
+// each belong to one member, as in a sandbox.
+func IsLocalhost(host string) bool {
+	return strings.EqualFold(host, "localhost") || host == "127.0.0.1" || host == "::1"
+}
+
+func isUnspecified(host string) bool {
+	ip, _ := netip.ParseAddr(host) // a name gives the zero address
+	return ip.Unmap().IsUnspecified()
 }
 
 // AreDefaultURLs reports whether there are URLs, and all have a name that installations use by default. Other loopback
 // addresses, such as those of a sandbox, were chosen to tell members apart.
 func AreDefaultURLs(urls []string) bool {
 	return haveOnlyHosts(urls, func(host string) bool {
-		return slices.Contains([]string{"localhost", "127.0.0.1", "::1", "0.0.0.0", "::"}, host)
+		return IsLocalhost(host) || isUnspecified(host)
 	})
 }
 

@@ -429,7 +429,7 @@ func TestPlainWords(t *testing.T) {
 func TestWantsAllConnected(t *testing.T) {
 	for version, want := range map[string]bool{
 		"2.3.8": true, "3.4.23": true, "3.4.45": true, "3.5.0": true, "3.5.29": true, "3.5.30": false,
-		"3.5.35": false, "3.6.0": true, "3.6.10": true, "3.6.11": false, "3.7.3": false, "3.8.0-alpha.0": false, "": false, "odd": false,
+		"3.5.35": false, "3.6.0": true, "3.6.10": true, "3.6.11": false, "3.7.3": false, "3.8.0-alpha.0": false, "": true, "odd": true,
 	} {
 		if got := wantsAllConnected(version); got != want {
 			t.Errorf("%s: got %v, want %v", version, got, want)

@@ -1,18 +1,19 @@
 package world
 
 import (
-	"fmt"
 	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // Release is the minor release of a version such as "3.6.16", as a cluster version: "3.6.0".
 // It is "" if the version cannot be parsed.
 func Release(version string) string {
-	n, ok := parseVersion(version)
-	if !ok {
+	minor := releases.Minor(version)
+	if minor == "" {
 		return ""
 	}
-	return fmt.Sprintf("%d.%d.0", n[0], n[1])
+	return minor + ".0"
 }
 
 // LowestRelease is the lowest minor release of the members whose version is known, as a
@@ -21,8 +22,7 @@ func Release(version string) string {
 func (c *Cluster) LowestRelease() string {
 	lowest := ""
 	for _, m := range c.Members {
-		n, ok := parseVersion(m.Version)
-		if ok && (lowest == "" || !isBefore(lowest, n[0], n[1]+1)) {
+		if lowest == "" || releases.IsBefore(m.Version, lowest) {
 			lowest = Release(m.Version)
 		}
 	}
@@ -51,7 +51,7 @@ func (c *Cluster) SettledVersion() string {
 // SettledStorage is the storage version that m comes to by itself: the cluster version, and ""
 // before etcd 3.6, which has none.
 func (c *Cluster) SettledStorage(m Member) string {
-	if Release(m.Version) == "" || isBefore(m.Version, 3, 6) {
+	if !releases.IsAtLeast(m.Version, "3.6") {
 		return ""
 	}
 	return c.SettledVersion()

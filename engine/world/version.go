@@ -3,6 +3,8 @@ package world
 import (
 	"fmt"
 	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // SetProgram records that a task installs a version of etcd on a host, such as "3.6.16". Its
@@ -22,7 +24,13 @@ func (c *Cluster) MayInstall(version string) (v Verdict) {
 	refuse := func(help, text string, args ...any) Verdict {
 		return Verdict{Checks: []Check{{ID: "one-release-at-a-time", Text: fmt.Sprintf(text, args...), Help: help}}}
 	}
+	if isMalformed(version) {
+		return refuse(malformedHelp, "%q is not a version of etcd, so its compatibility with the cluster cannot be checked", version)
+	}
 	for _, m := range c.Members {
+		if isMalformed(m.Version) {
+			return refuse(malformedHelp, "%s reports the etcd version %q, which cannot be compared with %s", m.Label(), m.Version, version)
+		}
 		if distance, ok := minorsBetween(m.Version, version); ok && distance > 1 {
 			return refuse("upgrade all members to the intermediate minor version first; the upgrade playbook does that automatically",
 				"%s runs etcd %s, which is incompatible with %s", m.Label(), m.Version, version)
@@ -49,8 +57,15 @@ func (c *Cluster) IsFarRelease(version string) bool {
 }
 
 // CheckReadable checks that a version of etcd can read the data of a cluster whose members have
-// agreed on the version cluster, such as "3.6.0".
+// agreed on the version cluster, such as "3.6.0". The check holds if either is empty: a new cluster has no version,
+// and a plan may not know the binary yet. It fails for any other text that is not a version.
 func CheckReadable(version, cluster string) Check {
+	if isMalformed(version) || isMalformed(cluster) {
+		return Check{
+			ID: "can-read-data", Help: malformedHelp,
+			Text: fmt.Sprintf("the etcd version %q cannot be compared with the cluster version %q", version, cluster),
+		}
+	}
 	distance, ok := minorsBetween(cluster, version)
 	return Check{
 		ID: "can-read-data", Holds: !ok || distance >= 0,
@@ -60,12 +75,19 @@ func CheckReadable(version, cluster string) Check {
 	}
 }
 
+const malformedHelp = "use an etcd binary for which `etcd --version` prints a version such as 3.6.16"
+
+// isMalformed reports whether a version is given, but cannot be parsed.
+func isMalformed(version string) bool { return version != "" && releases.Minor(version) == "" }
+
 // minorsBetween returns how many minor releases the second version is above the first.
 func minorsBetween(from, to string) (distance int, ok bool) {
-	a, known := parseVersion(from)
-	b, wanted := parseVersion(to)
-	if a[0] != b[0] {
-		return 100 * (b[0] - a[0]), known && wanted
+	a, b := releases.Numbers(from), releases.Numbers(to)
+	switch {
+	case a == nil || b == nil:
+		return 0, false
+	case a[0] != b[0]:
+		return 100 * (b[0] - a[0]), true
 	}
-	return b[1] - a[1], known && wanted
+	return b[1] - a[1], true
 }

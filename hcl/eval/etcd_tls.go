@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -51,7 +52,8 @@ type missingHTTPS struct {
 func findMissingHTTPS(members map[string]hostMember, scheme string, installs, clientCertAuth bool) missingHTTPS {
 	r := missingHTTPS{Plain: map[string]map[string][]string{}, Lines: map[string][]string{}}
 	isLocal := func(u string) bool {
-		return slices.ContainsFunc([]string{"127.0.0.1", "localhost", "[::1]"}, func(h string) bool { return strings.HasPrefix(u, "http://"+h+":") })
+		parsed, err := url.Parse(u)
+		return err == nil && world.IsLocalhost(parsed.Hostname())
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m := members[name]

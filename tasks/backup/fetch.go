@@ -13,8 +13,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/size"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -271,7 +271,7 @@ func (f fetched) findTestedRelease() string {
 	if f.Trial == nil || f.Built != nil {
 		return ""
 	}
-	return strings.TrimSuffix(world.Release(f.Trial.Etcd), ".0")
+	return releases.Minor(f.Trial.Etcd)
 }
 
 func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetchResults) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -98,7 +99,7 @@ func remember(path string, f fetched) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path, text, 0o600)
+	return journal.ReplaceFile(path, text)
 }
 
 // removeOld removes what was not used for long. What cannot be removed now is removed by a later

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -23,7 +24,7 @@ func (w wanted) isOwn(b Backup) bool {
 // isTooNew reports whether the server refuses the snapshot.
 func (w wanted) isTooNew(b Backup) bool { return !w.canRead(b.asBase()) }
 
-func (w wanted) canRead(b segment.Base) bool { return compareMinor(b.Version, w.server) <= 0 }
+func (w wanted) canRead(b segment.Base) bool { return world.CheckReadable(w.server, b.Version).Holds }
 
 // objection returns what speaks against a backup; "" if nothing does.
 func (w wanted) objection(b Backup) string {
@@ -83,15 +84,4 @@ func (w wanted) doubtsOn(tried []Backup, at int) (doubts []string) {
 			chosen.Name, chosen.Revision, furthest.Name, furthest.Revision))
 	}
 	return doubts
-}
-
-// compareMinor compares two versions of etcd by their first two numbers. It returns 0 if one is not known.
-func compareMinor(a, b string) int {
-	var x, y [2]int
-	_, errA := fmt.Sscanf(a, "%d.%d", &x[0], &x[1])
-	_, errB := fmt.Sscanf(b, "%d.%d", &y[0], &y[1])
-	if errA != nil || errB != nil {
-		return 0
-	}
-	return slices.Compare(x[:], y[:])
 }

@@ -1,20 +1,19 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 )
 
@@ -31,7 +30,7 @@ func Unpack(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, 
 		return err
 	}
 	return readObject(ctx, l, p, b, func(object io.Reader) error {
-		return writeAtomically(path, func(to io.Writer) error {
+		return journal.ReplaceFileWith(path, 0o600, func(to *os.File) error {
 			in := newSource(ctx, object, func(read int64) { l.Progress(read, b.Object.Size) })
 			return explainKeys(unpackTo(to, in, keys, b.Record), b, unread)
 		})
@@ -132,22 +131,4 @@ func decode(to io.Writer, in io.Reader, keys []age.Identity, r Record) (Sum, err
 		err = fmt.Errorf("it unpacks to more than the %d bytes of the snapshot", r.Snapshot.Size)
 	}
 	return out.sum(), err
-}
-
-// writeAtomically writes a file that only its owner can read. It appears at path when write has
-// returned nil and all of it is on disk.
-func writeAtomically(path string, write func(io.Writer) error) error {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // it is there only after an error
-	defer f.Close()
-	if err := write(f); err != nil {
-		return err
-	}
-	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Types lists the task types of this package.
@@ -45,9 +46,5 @@ func dialAddr(u string) (string, error) {
 // isLoopback reports whether the URL leads to the machine itself.
 func isLoopback(u string) bool {
 	parsed, err := url.Parse(u)
-	if err != nil {
-		return false
-	}
-	ip := net.ParseIP(parsed.Hostname())
-	return parsed.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
+	return err == nil && world.IsLoopback(parsed.Hostname())
 }

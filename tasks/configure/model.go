@@ -163,7 +163,7 @@ func isPartOfWord(text string, from, to int) bool {
 func firstHost(urls []string) string {
 	for _, text := range urls {
 		u, err := url.Parse(text)
-		if err == nil && !isWildcard(u) && !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, u.Hostname()) {
+		if err == nil && !isWildcard(u) && !world.IsLocalhost(u.Hostname()) {
 			return u.Hostname()
 		}
 	}

@@ -163,7 +163,7 @@ func listenOn(have string, want []string) string {
 	all := slices.Clone(want)
 	for _, s := range set {
 		u, err := url.Parse(s)
-		local := err == nil && slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, u.Hostname())
+		local := err == nil && world.IsLocalhost(u.Hostname())
 		if local && !slices.ContainsFunc(want, func(by string) bool { return sharesPort(by, u) }) {
 			all = append(all, s)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -65,7 +66,7 @@ func (a args) translate(ctx context.Context, c *etcdunit.Configuration) (t trans
 	if len(undecided) > 0 {
 		return t, refuseUndecided(version, undecided, c.Start())
 	}
-	if file, _ := c.Value("config-file"); file != "" && strings.HasPrefix(version, "3.5.") && settings[skipSAN] == "true" {
+	if file, _ := c.Value("config-file"); file != "" && releases.Minor(version) == "3.5" && settings[skipSAN] == "true" {
 		set, _ := c.Start().Setting(skipSAN)
 		return t, fmt.Errorf("%s: etcd 3.5 does not read this from a configuration file, and would refuse the certificates of some peers; "+
 			"fix those certificates, then remove the setting", set)

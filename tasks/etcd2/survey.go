@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
@@ -327,18 +328,8 @@ func whyUnanswered(m world.Member, errs map[string]error) string {
 
 // lowerVersion is the lower of two cluster versions. It ignores one that is "".
 func lowerVersion(a, b string) string {
-	if a == "" || b != "" && minorNumber(b) < minorNumber(a) {
+	if a == "" || (b != "" && releases.Compare(b, a) < 0) {
 		return b
 	}
 	return a
-}
-
-// minorNumber is a version's major and minor number as one number, for comparison; -1 if
-// the version is invalid.
-func minorNumber(version string) int {
-	var major, minor int
-	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
-		return -1
-	}
-	return major*1000 + minor
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
@@ -90,6 +91,5 @@ func isProbed(listen string, probe *url.URL) bool {
 	if err != nil || u.Scheme != probe.Scheme || u.Port() != probe.Port() {
 		return false
 	}
-	isLocal := func(host string) bool { return host == "localhost" || host == "127.0.0.1" || host == "::1" }
-	return slices.Contains([]string{probe.Hostname(), "0.0.0.0", "::", ""}, u.Hostname()) || (isLocal(u.Hostname()) && isLocal(probe.Hostname()))
+	return slices.Contains([]string{probe.Hostname(), "0.0.0.0", "::", ""}, u.Hostname()) || (world.IsLocalhost(u.Hostname()) && world.IsLocalhost(probe.Hostname()))
 }

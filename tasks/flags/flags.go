@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -152,8 +153,7 @@ var unitVariables = []string{
 // rejectsBoth reports whether etcd of this version fails if a flag and its variable are
 // both set. version is "" if it is not known.
 func rejectsBoth(version string) bool {
-	old := []string{"2.", "3.0.", "3.1.", "3.2.", "3.3."}
-	return !slices.ContainsFunc(old, func(release string) bool { return strings.HasPrefix(version, release) })
+	return !releases.IsBefore(version, "3.4")
 }
 
 // flagNames returns the names of the flags in a command line, each once.

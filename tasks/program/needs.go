@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -190,7 +188,7 @@ func (p pkg) describeInstall() string {
 // findLowest returns "" without any version.
 func findLowest(versions []string) string {
 	known := lists.Without(versions, "")
-	slices.SortFunc(known, func(a, b string) int { return semver.Compare("v"+a, "v"+b) })
+	slices.SortFunc(known, releases.Compare)
 	return cmp.Or(known...)
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/assemble"
@@ -103,14 +104,13 @@ func produce(ctx context.Context, l engine.Look, o Options, reportPath string) (
 	if err != nil {
 		return r, err
 	}
-	unfinished := filepath.Join(scratch, "report.json")
-	if err := os.WriteFile(unfinished, append(text, '\n'), 0o600); err != nil {
+	if err := journal.ReplaceFile(reportPath, append(text, '\n')); err != nil { // first, so that no snapshot is without its report
 		return r, err
 	}
-	if err := os.Rename(unfinished, reportPath); err != nil { // first, so that no snapshot is without its report
+	if err := os.Rename(q.To, o.To); err != nil {
 		return r, err
 	}
-	return r, os.Rename(q.To, o.To)
+	return r, journal.SyncDir(filepath.Dir(o.To))
 }
 
 func removeScratch(dir string) error {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -75,7 +75,7 @@ func reportInstalled(a installedArgs, all []hostVersion) installedResults {
 	for _, i := range all {
 		v := cmp.Or(i.Version, ptr.Or(a.Running, ""))
 		r.Versions[i.Host] = v
-		if n := parseRelease(v); n != nil && (r.Lowest == "" || slices.Compare(n, parseRelease(r.Lowest)) < 0) {
+		if releases.Minor(v) != "" && (r.Lowest == "" || releases.Compare(v, r.Lowest) < 0) {
 			r.Lowest = v
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -265,12 +266,7 @@ func (r Record) install(part, final string) error {
 
 // syncDir syncs a directory or a file to disk.
 func syncDir(p string) error {
-	f, err := os.Open(p)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return f.Sync()
+	return journal.SyncDir(p)
 }
 
 // writeDurably writes a new file of JSON, and syncs it and its directory to disk.

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -19,12 +19,11 @@ import (
 // program need not be sent there. Before 3.5 there was no etcdutl, and etcdctl left old
 // members in the database. --bump-revision requires 3.5.10.
 func useHostEtcdutl(t *onhost.Tool, bump bool) bool {
-	needed := []int{3, 5, 0}
+	needed := "3.5"
 	if bump {
-		needed[2] = 10
+		needed = "3.5.10"
 	}
-	has := parseRelease(t.Etcdutl)
-	return !t.Here && !t.Sandbox && has != nil && slices.Compare(has, needed) >= 0
+	return !t.Here && !t.Sandbox && releases.IsAtLeast(t.Etcdutl, needed)
 }
 
 // restoreWithEtcdutl is restoreOnHost with the host's own etcdutl. It checks the pages while

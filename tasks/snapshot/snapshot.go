@@ -10,14 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -90,41 +88,27 @@ func pathStateOf(i conn.Info, err error) (pathState, error) {
 	return pathstate.Of(i, err)
 }
 
-// parseRelease returns the three numbers of a version such as 3.5 or 3.5.21-rc.1, with 0
-// for missing ones; nil if it is not a version.
-func parseRelease(version string) []int {
-	parts := strings.SplitN(strings.TrimPrefix(version, "v"), ".", 3)
-	if len(parts) < 2 {
-		return nil
-	}
-	numbers := make([]int, 3)
-	for i, part := range parts {
-		if i == 2 {
-			part = "0" + part[:len(part)-len(strings.TrimLeft(part, "0123456789"))]
-		}
-		n, err := strconv.Atoi(part)
-		if err != nil {
-			return nil
-		}
-		numbers[i] = n
-	}
-	return numbers
-}
-
 // checkServerFits refuses a snapshot that a server of this version would not accept.
 // snapshot is "" before etcd 3.6, which every server accepts; server is "" if unknown.
 func checkServerFits(snapshot, server string) error {
-	of, by := parseRelease(snapshot), parseRelease(server)
-	if of != nil && by != nil && slices.Compare(of[:2], by[:2]) > 0 {
-		return dbfile.Refuse(dbfile.CodeVersion, "the snapshot is from etcd %d.%d, which the server %s does not accept. "+
-			"Restore it with etcd %d.%d or later, or use a snapshot from before the upgrade to that version, or from after a downgrade", of[0], of[1], server, of[0], of[1])
+	if snapshot == "" || server == "" {
+		return nil
+	}
+	needed := releases.Minor(snapshot)
+	if needed == "" || releases.Minor(server) == "" {
+		return dbfile.Refuse(dbfile.CodeVersion, "the snapshot's version %q cannot be compared with the server's version %q. "+
+			"Check what `etcdutl snapshot status` and `etcd --version` print", snapshot, server)
+	}
+	if releases.IsBefore(server, needed) {
+		return dbfile.Refuse(dbfile.CodeVersion, "the snapshot is from etcd %s, which the server %s does not accept. "+
+			"Restore it with etcd %s or later, or use a snapshot from before the upgrade to that version, or from after a downgrade", needed, server, needed)
 	}
 	return nil
 }
 
 // checkVersion refuses a server_version that is not a version.
 func checkVersion(v *string) error {
-	if v != nil && parseRelease(*v) == nil {
+	if v != nil && releases.Numbers(*v) == nil {
 		return &engine.ArgError{Arg: "server_version", Text: fmt.Sprintf("%q is not a version of etcd. Write for example \"3.6\" or \"3.5.21\".", *v)}
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/url"
@@ -29,6 +29,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -109,17 +110,11 @@ func makeScratch(dir string, size int64, own bool) error {
 
 // writeTrialRecord writes the result to path, and replaces an existing file.
 func writeTrialRecord(path string, r TrialRecord) error {
-	temp := path + ".new"
-	if err := os.Remove(temp); err != nil && !errors.Is(err, os.ErrNotExist) {
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
 		return err
 	}
-	if err := writeDurably(temp, r); err != nil {
-		return err
-	}
-	if err := os.Rename(temp, path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
+	return journal.ReplaceFile(path, append(text, '\n'))
 }
 
 // trial is the cluster with one member that tests a snapshot.

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -150,8 +151,8 @@ func readJoining(entries []conn.JournalEntry, invocation string) (j joining) {
 
 // mayRestart reports whether this version of etcd starts well right after a snapshot.
 func (j joining) mayRestart() bool {
-	from := restartsFrom[releaseOf(j.version)]
-	return from != "" && !isOlder(j.version, from)
+	from := restartsFrom[releases.Minor(j.version)]
+	return from != "" && !releases.IsBefore(j.version, from)
 }
 
 // isOver reports whether the member is not going to be restarted, whatever it logs next.

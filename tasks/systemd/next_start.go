@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/go-version"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -83,7 +81,7 @@ func (n *nextStart) readClusterVersion(ctx context.Context, l engine.Look) {
 		return
 	}
 	c := recallCluster(ctx, l)
-	if c.Budget().Healthy > 0 && isOlder(world.Release(n.Version), c.LowestRelease()) {
+	if c.Budget().Healthy > 0 && releases.IsBefore(world.Release(n.Version), c.LowestRelease()) {
 		n.clusterVersion = etcd.ClusterVersion(ctx, l)
 	}
 }
@@ -121,20 +119,10 @@ func runningOn(w *world.World, host string) string {
 	return ptr.Or(w.Cluster.OnHost(host), world.Member{}).Version
 }
 
-// releaseOf returns the minor release of a version: "3.6" for "3.6.16".
-func releaseOf(version string) string { return strings.TrimSuffix(world.Release(version), ".0") }
-
-// isOlder reports whether both are versions, and a is the older one.
-func isOlder(a, b string) bool {
-	x, errA := version.NewVersion(a)
-	y, errB := version.NewVersion(b)
-	return errA == nil && errB == nil && x.LessThan(y)
-}
-
 // isNewRelease reports whether n is of a later minor release than all members that answer.
 func (n nextStart) isNewRelease(c *world.Cluster) bool {
 	return c.LowestRelease() != "" && n.Version != "" && !slices.ContainsFunc(c.Members, func(m world.Member) bool {
-		return m.Version != "" && !isOlder(world.Release(m.Version), world.Release(n.Version))
+		return m.Version != "" && !releases.IsBefore(world.Release(m.Version), world.Release(n.Version))
 	})
 }
 
@@ -144,11 +132,11 @@ func (n nextStart) describe(p engine.Planning, a unitArgs, planned *engine.Plann
 	n = n.after(p.World, p.Host)
 	from := runningOn(p.World, p.Host)
 	if from == "" && n.isNewRelease(&p.World.Cluster) {
-		from = releaseOf(p.World.Cluster.LowestRelease())
+		from = releases.Minor(p.World.Cluster.LowestRelease())
 	}
 	if from != "" && n.Version != "" && from != n.Version {
 		verb := "upgrade"
-		if isOlder(n.Version, from) {
+		if releases.IsBefore(n.Version, from) {
 			verb = "downgrade"
 		}
 		planned.Action.Do = fmt.Sprintf("%s etcd from %s to %s by a %s on", verb, from, n.Version, strings.TrimSuffix(a.State, "ed"))
@@ -163,7 +151,7 @@ func (n nextStart) describe(p engine.Planning, a unitArgs, planned *engine.Plann
 	if len(n.Files) > 0 {
 		planned.Summary += ", with the changes in " + strings.Join(n.Files, ", ")
 	}
-	if r.Release = releaseOf(n.Version); r.Release == "" || p.World.Cluster.Vague || a.State != "restarted" {
+	if r.Release = releases.Minor(n.Version); r.Release == "" || p.World.Cluster.Vague || a.State != "restarted" {
 		planned.Unknown = append(planned.Unknown, "release")
 	}
 	return r
@@ -195,14 +183,14 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 		has = fmt.Sprintf("other members run etcd %s, but %s would start %s", from, host, n.Version)
 	}
 	help := "reinstall the cluster's etcd version: " + advice.Run("upgrade-member", "member="+host, "to="+from)
-	if isOlder(from, n.Version) {
+	if releases.IsBefore(from, n.Version) {
 		help += ". Or upgrade all members, with a snapshot and checks: " + advice.Run("upgrade", "to="+n.Version)
 	}
 	why := ""
-	switch v, floor := w.Cluster.MayInstall(n.Version), releases.Floor(releaseOf(n.Version)); {
+	switch v, floor := w.Cluster.MayInstall(n.Version), releases.Floor(releases.Minor(n.Version)); {
 	case !v.OK():
 		why = v.Checks[0].Text
-	case isOlder(from, floor):
+	case releases.IsBefore(from, floor):
 		why = "this step is safe only from " + floor + " or later"
 	case a.KeepRelease:
 		why = "that is a different minor version, and this task only restarts etcd"

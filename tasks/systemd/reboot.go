@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
@@ -71,7 +72,7 @@ type rebootState struct {
 }
 
 func (s rebootState) results(boot string) rebootResults {
-	return rebootResults{BootID: boot, Unit: s.Unit, Version: s.Etcd.Next.Version, Release: releaseOf(s.Etcd.Next.Version)}
+	return rebootResults{BootID: boot, Unit: s.Unit, Version: s.Etcd.Next.Version, Release: releases.Minor(s.Etcd.Next.Version)}
 }
 
 func observeReboot(ctx context.Context, l engine.Look, a rebootArgs) (s rebootState, err error) {

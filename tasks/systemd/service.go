@@ -143,7 +143,7 @@ func surveyAtOldAddress(ctx context.Context, l engine.Look, start etcdunit.Start
 	urls := lists.Filter(strings.Split(advertised, ","), func(text string) bool {
 		u, err := url.Parse(text)
 		return err == nil && !slices.Contains(l.Cluster.Endpoints, text) &&
-			!slices.Contains([]string{"", "localhost", "127.0.0.1", "::1", "0.0.0.0", "::"}, u.Hostname())
+			u.Hostname() != "" && !world.AreDefaultURLs([]string{text})
 	})
 	if len(urls) > 0 {
 		if c := etcd.Survey(ctx, l, urls); c.Known && c.ID == data.Cluster {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
@@ -116,7 +117,7 @@ func (s unitState) results(changed bool) unitResults {
 // resultsAfter returns the results of a change that began in the state before.
 func (s unitState) resultsAfter(before unitState) unitResults {
 	r := s.results(true)
-	r.Version, r.Release = before.Next.Version, releaseOf(before.Next.Version)
+	r.Version, r.Release = before.Next.Version, releases.Minor(before.Next.Version)
 	return r
 }
 

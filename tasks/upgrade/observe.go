@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-version"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -56,23 +54,19 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 	return f, errors.Join(err, spaceErr)
 }
 
-var (
-	firstRepaired    = release("3.5.26") // it repairs the members in its database
-	firstV3Store     = release("3.6.0")  // it has its members from there
-	firstWithoutAPI2 = release("3.7.0")  // it cannot read requests of API 2 at all
-	firstTolerant    = release("3.7.4")  // it skips those that etcd 3.5 wrote by itself
+const (
+	firstRepaired    = "3.5.26" // it repairs the members in its database
+	firstV3Store     = "3.6"    // it has its members from there
+	firstWithoutAPI2 = "3.7"    // it cannot read requests of API 2 at all
+	firstTolerant    = "3.7.4"  // it skips those that etcd 3.5 wrote by itself
 )
 
-func release(text string) func() *version.Version {
-	return sync.OnceValue(func() *version.Version { return version.Must(version.NewVersion(text)) })
+func repairsMembers(v string) bool {
+	return releases.IsAtLeast(v, firstRepaired) && releases.IsBefore(v, firstV3Store)
 }
 
-func repairsMembers(v *version.Version) bool {
-	return v.GreaterThanOrEqual(firstRepaired()) && v.LessThan(firstV3Store())
-}
-
-func refusesOldRequests(v *version.Version) bool {
-	return v.GreaterThanOrEqual(firstWithoutAPI2()) && v.LessThan(firstTolerant())
+func refusesOldRequests(v string) bool {
+	return releases.IsAtLeast(v, firstWithoutAPI2) && releases.IsBefore(v, firstTolerant)
 }
 
 // commitInterval is how long etcd collects changes before it writes them to the database, by
@@ -80,7 +74,7 @@ func refusesOldRequests(v *version.Version) bool {
 const commitInterval = 100 * time.Millisecond
 
 // findData reads what the member has stored.
-func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, start etcdunit.Start, data dataDir, way []*version.Version) error {
+func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, start etcdunit.Start, data dataDir, way []string) error {
 	db, err := readDatabase(ctx, l.Host, data.database())
 	if err == nil && !db.hasAll(a.Members) {
 		// etcd writes what has just changed a moment later.
@@ -95,7 +89,7 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 	if f.Downgrade = db.downgradeTo; f.Downgrade != "" {
 		f.addProblem("a downgrade to %s is under way. Finish it, or cancel it with etcdctl downgrade cancel", db.downgradeTo)
 	}
-	if stored, err := version.NewVersion(db.storageVersion); err == nil && stored.GreaterThan(way[0]) {
+	if db.storageVersion != "" && !releases.IsAtLeast(way[0], db.storageVersion) {
 		f.addProblem("the data in %s has the storage version %s, which etcd %s cannot read. Name a later version", data.dir, db.storageVersion, way[0])
 	}
 	if db.authenticates && db.storageVersion == "" {
@@ -104,8 +98,8 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 		}
 	}
 	last := way[len(way)-1]
-	switch runsV3Store := db.storageVersion != "" || way[0].GreaterThanOrEqual(firstWithoutAPI2()); {
-	case last.LessThan(firstV3Store()):
+	switch runsV3Store := db.storageVersion != "" || releases.IsAtLeast(way[0], firstWithoutAPI2); {
+	case releases.IsBefore(last, firstV3Store):
 		return nil
 	case runsV3Store && slices.ContainsFunc(way, refusesOldRequests):
 		return f.findOldRequests(ctx, l.Host, data)
@@ -122,10 +116,10 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 }
 
 // warnOfPasswords is for a member with authentication that goes from 3.4 to 3.5.
-func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etcdunit.Start, way []*version.Version) error {
+func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etcdunit.Start, way []string) error {
 	installed, _, err := start.Version(ctx, r, nil)
 	for _, t := range releases.Traps() {
-		if t.Code == "passwords-emptied" && strings.HasPrefix(installed, "3.4.") && slices.Contains(releasesOf(way), t.Step) {
+		if t.Code == "passwords-emptied" && releases.Minor(installed) == "3.4" && slices.Contains(releasesOf(way), t.Step) {
 			f.Warnings = append(f.Warnings, "Authentication is on. "+t.What+" "+t.Cure)
 		}
 	}
@@ -168,21 +162,20 @@ func (f *findings) judgeAPI2(store v2data.Content, data dataDir) {
 }
 
 // way is the path as versions.
-func (a checkArgs) way() (way []*version.Version, err error) {
+func (a checkArgs) way() (way []string, err error) {
 	for _, text := range a.Path {
-		v, err := version.NewVersion(text)
-		if err != nil {
+		if releases.Minor(text) == "" {
 			return nil, &engine.ArgError{Arg: "path", Text: fmt.Sprintf("%q is not a version; write it like 3.6.16", text)}
 		}
-		way = append(way, v)
+		way = append(way, strings.TrimPrefix(text, "v"))
 	}
 	return way, nil
 }
 
 // releasesOf returns the minor releases of versions, in order.
-func releasesOf(way []*version.Version) (releases []string) {
+func releasesOf(way []string) (minors []string) {
 	for _, v := range way {
-		releases = lists.AppendNew(releases, fmt.Sprintf("%d.%d", v.Segments()[0], v.Segments()[1]))
+		minors = lists.AppendNew(minors, releases.Minor(v))
 	}
-	return releases
+	return minors
 }

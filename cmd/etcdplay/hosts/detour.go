@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // detourLimit is how long the other routes get if a member's host prohibits forwarding.
@@ -138,14 +139,12 @@ func (p *Pool) isPortClosed(ctx context.Context, own engine.HostSpec, port strin
 func listensOnLoopback(s engine.HostSpec, port string) bool {
 	return slices.ContainsFunc(s.Member.ListenClientURLs, func(text string) bool {
 		u, err := url.Parse(text)
-		return err == nil && u.Port() == port && (isLoopback(u.Hostname()) || net.ParseIP(u.Hostname()).IsUnspecified())
+		return err == nil && u.Port() == port && world.IsOwnName(u.Hostname())
 	})
 }
 
 // listensOnlyOnLoopback reports whether the host's member is set to serve no clients on other machines.
 func listensOnlyOnLoopback(s engine.HostSpec) bool {
 	names := lists.Map(s.Member.ListenClientURLs, locality.HostOf)
-	return len(names) > 0 && lists.Count(names, isLoopback) == len(names)
+	return len(names) > 0 && lists.Count(names, world.IsLoopback) == len(names)
 }
-
-func isLoopback(name string) bool { return name == "localhost" || net.ParseIP(name).IsLoopback() }

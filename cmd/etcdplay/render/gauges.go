@@ -1,15 +1,15 @@
 package render
 
 import (
-	"errors"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
+
+	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
 // gauges collects what is written to a file for the textfile collector of Prometheus' node exporter.
@@ -51,18 +51,12 @@ func compareLabels(a, b *dto.Metric) int {
 
 // write replaces the file in one step. All users can read it.
 func (g gauges) write(file string) error {
-	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file))
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // after success it no longer exists
-	for _, name := range slices.Sorted(maps.Keys(g.byName)) {
-		if _, err := expfmt.MetricFamilyToText(f, g.byName[name]); err != nil {
-			return errors.Join(err, f.Close())
+	return journal.ReplaceFileWith(file, 0o600, func(f *os.File) error {
+		for _, name := range slices.Sorted(maps.Keys(g.byName)) {
+			if _, err := expfmt.MetricFamilyToText(f, g.byName[name]); err != nil {
+				return err
+			}
 		}
-	}
-	if err := errors.Join(f.Chmod(0o644), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), file)
+		return f.Chmod(0o644)
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // translation has the addresses of real hosts, and those that the hosts of the sandbox have
@@ -74,7 +75,8 @@ func (n *hostNames) add(urls []string, port string, names *[]string) {
 
 // isEverywhere reports whether a name or address means another host on each host.
 func isEverywhere(host string) bool {
-	return slices.Contains([]string{"localhost", "127.0.0.1", "127.0.1.1", "::1", "0.0.0.0", "::"}, host)
+	const ownNameOnDebian = "127.0.1.1"
+	return world.IsLocalhost(host) || host == ownNameOnDebian || net.ParseIP(host).IsUnspecified()
 }
 
 // isKnown reports whether an address is that of a host.

@@ -11,9 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // versionMark stands for the version in the path of an etcd binary, archMark for the processor.
@@ -99,14 +98,15 @@ func oldestVersion(pattern, since string) string {
 		if after != "" {
 			v, _, _ = strings.Cut(v, after)
 		}
-		if semver.Canonical("v"+v) == "v"+v && semver.Compare("v"+v, "v"+since) >= 0 && strings.ReplaceAll(pattern, versionMark, v) == f {
-			found = append(found, "v"+v)
+		isVersion := len(releases.Numbers(v)) == 3 && !strings.HasPrefix(v, "v")
+		if isVersion && releases.Compare(v, since) >= 0 && strings.ReplaceAll(pattern, versionMark, v) == f {
+			found = append(found, v)
 		}
 	}
 	if len(found) == 0 {
 		return ""
 	}
-	return slices.MinFunc(found, semver.Compare)[1:]
+	return slices.MinFunc(found, releases.Compare)
 }
 
 // printedVersion returns the version that an etcd prints; "" if it prints none.

@@ -123,12 +123,7 @@ const ownerName = "owner"
 
 // NoteOwner writes into the folder of a mirrored run whose it is now. The text follows "belongs to".
 func NoteOwner(stateDir, id, owner string) error {
-	f, err := os.CreateTemp(Folder(stateDir, id), ownerName)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(owner)
-	return errors.Join(err, f.Close(), os.Rename(f.Name(), filepath.Join(Folder(stateDir, id), ownerName)))
+	return journal.ReplaceFile(filepath.Join(Folder(stateDir, id), ownerName), []byte(owner))
 }
 
 // RefuseCopy returns an error if the run may have gone on elsewhere. To resume or abort it from this

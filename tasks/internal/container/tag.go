@@ -2,10 +2,10 @@ package container
 
 import (
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 var versionTag = lazyregexp.New(`^(v?)\d+\.\d+\.\d+(.*?)(-(?:amd64|arm64|ppc64le|s390x))?$`)
@@ -32,8 +32,7 @@ func Retag(tag, version string) string {
 	if m == nil {
 		return ""
 	}
-	isOfRelease := func(release string) bool { return strings.HasPrefix(version, release) }
-	if !slices.ContainsFunc([]string{"3.4.", "3.5.", "3.6."}, isOfRelease) {
+	if !releases.IsBefore(version, "3.7") {
 		m[3] = ""
 	}
 	return m[1] + version + m[2] + m[3]

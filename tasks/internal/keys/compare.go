@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/keysource"
@@ -119,7 +120,10 @@ func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparis
 	if err := os.Rename(s.file, locateFile(l, s.ID)); err != nil {
 		return comparison{}, err
 	}
-	return s.comparison, keyset.Write(choice, func(yield func(comparison, error) bool) { yield(s.comparison, nil) })
+	if err := keyset.Write(choice, func(yield func(comparison, error) bool) { yield(s.comparison, nil) }); err != nil {
+		return comparison{}, err
+	}
+	return s.comparison, journal.SyncDir(filepath.Dir(choice))
 }
 
 func (s *search) run(ctx context.Context) error {

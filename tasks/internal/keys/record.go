@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -67,7 +68,7 @@ func locateUndoScript(l engine.Look) string {
 }
 
 func writeUndoScript(l engine.Look) error {
-	return os.WriteFile(locateUndoScript(l), []byte(undoScript), 0o600)
+	return journal.ReplaceFile(locateUndoScript(l), []byte(undoScript))
 }
 
 // adviseUndo says how to undo what the run has written below a prefix; "" if it has written nothing.

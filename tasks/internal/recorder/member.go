@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
@@ -127,11 +128,10 @@ var errCompactedAhead = errors.New("the cluster was compacted while its revision
 
 // mayDropDeletions reports whether the member's etcd has the bugs etcd#18089 or etcd#19179.
 func (m member) mayDropDeletions() bool {
-	var minor, patch int
-	if _, err := fmt.Sscanf(m.Version, "3.%d.%d", &minor, &patch); err != nil {
-		return true
+	if releases.Minor(m.Version) == "3.4" {
+		return !releases.IsAtLeast(m.Version, "3.4.36")
 	}
-	return (minor == 4 && patch < 36) || (minor == 5 && patch < 18)
+	return !releases.IsAtLeast(m.Version, "3.5.18")
 }
 
 // readHash has the member read all its keys.

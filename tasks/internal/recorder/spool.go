@@ -1,7 +1,6 @@
 package recorder
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -92,11 +92,11 @@ func (s *spool) load(destinations []Destination) error {
 		if err := os.MkdirAll(s.locate(d.Name), 0o700); err != nil {
 			return err
 		}
-		if err := s.removeUnfinished(d.Name); err != nil {
+		if err := errors.Join(removeTemporary(s.locate(d.Name)), s.removeUnfinished(d.Name)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return removeTemporary(s.dir)
 }
 
 // removeUnfinished removes the parts that a crash has kept out of the position. Their revisions are read again.
@@ -135,11 +135,11 @@ func (s *spool) update(parts map[string][]byte, change func(*position)) (err err
 	text, err := json.Marshal(next)
 	for path, content := range parts {
 		if err == nil {
-			err = s.writeFile(path, content)
+			err = journal.ReplaceFile(path, content)
 		}
 	}
 	if err == nil {
-		err = s.writeFile(filepath.Join(s.dir, positionFile), text)
+		err = journal.ReplaceFile(filepath.Join(s.dir, positionFile), text)
 	}
 	if err != nil {
 		for path := range parts {
@@ -151,24 +151,13 @@ func (s *spool) update(parts map[string][]byte, change func(*position)) (err err
 	return nil
 }
 
-// writeFile replaces a file in one step, and returns when that is on disk.
-func (s *spool) writeFile(path string, content []byte) error {
-	f, err := os.OpenFile(filepath.Join(s.dir, "writing"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
+// removeTemporary removes the files that a killed recorder was writing in a directory.
+func removeTemporary(dir string) error {
+	names, err := fs.Glob(os.DirFS(dir), ".*.tmp")
+	for _, name := range names {
+		err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
 	}
-	_, err = f.Write(content)
-	if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return cmp.Or(dir.Sync(), dir.Close())
+	return err
 }
 
 // spooled is a part in the spool.

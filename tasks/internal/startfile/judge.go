@@ -11,9 +11,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
@@ -71,19 +71,16 @@ func (s *Set) findUnusable() (problems []string) {
 		problems = lists.AppendNew(problems, slices.Concat(FindProblems(d.Cert, d.Key), FindProblems(d.DialCert, d.DialKey), FindProblems(d.Authorities, nil))...)
 		crl := d.Revocations
 		hasBadCRL := crl != nil && d.Authorities != nil && crl.Problem != ""
-		isStrictRelease := s.Version != "" && !oldRelease.MatchString(s.Version)
+		isStrictRelease := s.Version != "" && !releases.IsBefore(s.Version, "3.6") // older versions also read CRLs in PEM, and of version 1
 		if hasBadCRL && (!crl.Doubtful || isStrictRelease) {
 			add(d.verifier.Role+"-crl-file", crl.Problem)
 		}
-		if flag := d.findListOfNames(); flag != "" && takesOneName.MatchString(s.Version) {
+		if flag := d.findListOfNames(); flag != "" && takesOneName(s.Version) {
 			add(flag, "etcd "+s.Version+" treats the whole list as one name, and would refuse every certificate; lists need etcd 3.5.15 or later")
 		}
 	}
 	return problems
 }
-
-// oldRelease matches the versions that also read revocation lists in PEM, and of version 1.
-var oldRelease = lazyregexp.New(`^(2|3\.[0-5])\.`)
 
 // placeOf returns the file of a setting, without the line, which other edits move.
 func placeOf(set etcdunit.Setting) string {
@@ -131,8 +128,10 @@ func (s *Set) describe() string {
 	return text
 }
 
-// takesOneName matches the versions of etcd that do not split the allowed names of certificates at commas.
-var takesOneName = lazyregexp.New(`^3\.(4\.\d+|5\.(\d|1[0-4]))\b`)
+// takesOneName reports whether a version of etcd does not split the allowed names of certificates at commas.
+func takesOneName(version string) bool {
+	return releases.IsAtLeast(version, "3.4") && releases.IsBefore(version, "3.5.15")
+}
 
 // findListOfNames returns the flag that allows several names; "" if there is none.
 func (d Side) findListOfNames() string {

@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -40,7 +40,9 @@ type Content struct {
 const maxExamples = 5
 
 // MayHave reports whether etcd of this version can serve v2 keys. An unknown version can.
-func MayHave(version string) bool { return world.CheckReadable("3.5.0", version).Holds }
+func MayHave(version string) bool {
+	return !releases.IsAtLeast(version, "3.6")
+}
 
 // ErrNoData is the error of Read for a directory without a member's data.
 var ErrNoData = errors.New("there is no data of a member")

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 )
@@ -201,7 +202,7 @@ func findServerName(specs []engine.HostSpec, seen []observation) string {
 		return true
 	}
 	isLocal := slices.ContainsFunc(seen, func(s observation) bool {
-		return slices.Contains([]string{"127.0.0.1", "localhost", "::1"}, HostOfURL(s.found.Member.ClientURLs))
+		return world.IsLocalhost(HostOfURL(s.found.Member.ClientURLs))
 	})
 	for _, name := range []string{"", "localhost", "127.0.0.1"} {
 		if isLocal && fits(name) {

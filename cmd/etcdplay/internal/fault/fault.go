@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/mod/semver"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // Fault is one way to break a sandbox.
@@ -99,10 +99,10 @@ func (f Fault) Apply(ctx context.Context, t Target) error {
 
 func (f Fault) fitsRelease(_ context.Context, h *host) error {
 	switch release := h.release(); {
-	case f.MinRelease != "" && semver.Compare(release, "v"+f.MinRelease) < 0:
-		return unfit("it needs etcd %s or later, and %s has %s", f.MinRelease, h.Name, release[1:])
-	case f.MaxRelease != "" && semver.Compare(release, "v"+f.MaxRelease) > 0:
-		return unfit("it needs etcd %s or earlier, and %s has %s", f.MaxRelease, h.Name, release[1:])
+	case f.MinRelease != "" && !releases.IsAtLeast(release, f.MinRelease):
+		return unfit("it needs etcd %s or later, and %s has %s", f.MinRelease, h.Name, release)
+	case f.MaxRelease != "" && !releases.IsAtLeast(f.MaxRelease, release):
+		return unfit("it needs etcd %s or earlier, and %s has %s", f.MaxRelease, h.Name, release)
 	}
 	return nil
 }

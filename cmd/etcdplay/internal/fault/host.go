@@ -8,15 +8,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/version"
-	"golang.org/x/mod/semver"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // host is a host of the sandbox.
@@ -40,13 +38,16 @@ func (h *host) aside(name string) string {
 	return filepath.Join(h.scene.Sandbox.Dir, "wrecked", h.Name, name)
 }
 
-// release is that of the etcd which the host began with, such as "v3.5".
-func (h *host) release() string { return semver.MajorMinor("v" + cmp.Or(h.Version, version.Version)) }
+// release is that of the etcd which the host began with, such as "3.5".
+func (h *host) release() string { return releases.Minor(cmp.Or(h.Version, version.Version)) }
 
 // releaseAt returns the release that is so many after that of the host, such as "3.6".
 func (h *host) releaseAt(distance int) string {
-	minor, _ := strconv.Atoi(strings.TrimPrefix(h.release(), "v3.")) // else no such release is found
-	return fmt.Sprint("3.", minor+distance)
+	n := releases.Numbers(h.release())
+	if n == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d.%d", n[0], n[1]+distance)
 }
 
 // unit returns the state of etcd's unit.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 //go:embed upgrade_trial.hcl
@@ -66,9 +67,9 @@ func withUpgradeTrial(s site.Site) site.Site {
 
 // nextPatch returns 3.5.17 for 3.5.16, and a text that is not a version as it is.
 func nextPatch(version string) string {
-	var major, minor, patch int
-	if _, err := fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch); err != nil {
+	n := releases.Numbers(version)
+	if len(n) < 3 {
 		return version
 	}
-	return fmt.Sprintf("%d.%d.%d", major, minor, patch+1)
+	return fmt.Sprintf("%d.%d.%d", n[0], n[1], n[2]+1)
 }

@@ -39,19 +39,16 @@ func explainUpgrade() string {
 	b.WriteString("  step         safe from  newest\n")
 	for i, r := range newest[1:] {
 		from := newest[i]
-		floor := cmp.Or(releases.Floor(minorOf(r)), "any "+minorOf(from))
-		fmt.Fprintf(&b, "  %-11s  %-9s  %s\n", minorOf(from)+" to "+minorOf(r), floor, r)
+		floor := cmp.Or(releases.Floor(releases.Minor(r)), "any "+releases.Minor(from))
+		fmt.Fprintf(&b, "  %-11s  %-9s  %s\n", releases.Minor(from)+" to "+releases.Minor(r), floor, r)
 	}
 	for i, r := range newest[1:] {
-		fmt.Fprintf(&b, "\nWhat can go wrong from %s to %s:\n\n", minorOf(newest[i]), minorOf(r))
+		fmt.Fprintf(&b, "\nWhat can go wrong from %s to %s:\n\n", releases.Minor(newest[i]), releases.Minor(r))
 		for _, t := range traps {
-			if t.Step == minorOf(r) {
+			if t.Step == releases.Minor(r) {
 				b.WriteString(trapCode(t).text())
 			}
 		}
 	}
 	return b.String()
 }
-
-// minorOf is "3.5" for "3.5.35".
-func minorOf(release string) string { return release[:strings.LastIndex(release, ".")] }

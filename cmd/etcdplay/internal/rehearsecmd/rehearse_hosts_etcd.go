@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -124,18 +125,15 @@ func copyProgram(ctx context.Context, host conn.Reader, program, folder string) 
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return "", err
 	}
-	copied, err := os.CreateTemp(filepath.Dir(file), "")
-	if err != nil {
-		return "", err
-	}
-	defer os.Remove(copied.Name()) // it is gone if all went well
-	content, hash := conn.Stream(ctx, host, program), sha256.New()
-	_, err = io.Copy(io.MultiWriter(copied, hash), content)
-	if err := errors.Join(err, content.Close(), copied.Chmod(0o700), copied.Close()); err != nil {
-		return "", err
-	}
-	if got := hex.EncodeToString(hash.Sum(nil)); got != sum {
-		return "", fmt.Errorf("%s on %s has changed while it was copied", program, host.Name())
-	}
-	return file, os.Rename(copied.Name(), file)
+	return file, journal.ReplaceFileWith(file, 0o700, func(copied *os.File) error {
+		content, hash := conn.Stream(ctx, host, program), sha256.New()
+		_, err := io.Copy(io.MultiWriter(copied, hash), content)
+		if err := errors.Join(err, content.Close()); err != nil {
+			return err
+		}
+		if got := hex.EncodeToString(hash.Sum(nil)); got != sum {
+			return fmt.Errorf("%s on %s has changed while it was copied", program, host.Name())
+		}
+		return nil
+	})
 }

@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	etcd "go.etcd.io/etcd/api/v3/version"
-	"golang.org/x/mod/semver"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // chooseRecordedEtcd sets the etcd of each host to the version that it had, by name, or to the nearest
@@ -80,20 +80,19 @@ func nearestVersion(pattern, wanted string) string {
 	files, _ := filepath.Glob(strings.ReplaceAll(pattern, "{version}", "*")) // a malformed pattern finds none
 	var found []string
 	for _, f := range files {
-		v := "v" + strings.TrimSuffix(strings.TrimPrefix(f, before), after)
-		if semver.Canonical(v) == v {
+		v := strings.TrimSuffix(strings.TrimPrefix(f, before), after)
+		if len(releases.Numbers(v)) == 3 && !strings.HasPrefix(v, "v") {
 			found = append(found, v)
 		}
 	}
 	if len(found) == 0 {
 		return ""
 	}
-	slices.SortFunc(found, semver.Compare)
-	wanted = "v" + wanted
-	same := slices.DeleteFunc(slices.Clone(found), func(v string) bool { return semver.MajorMinor(v) != semver.MajorMinor(wanted) })
+	slices.SortFunc(found, releases.Compare)
+	same := slices.DeleteFunc(slices.Clone(found), func(v string) bool { return releases.Minor(v) != releases.Minor(wanted) })
 	if len(same) > 0 {
 		found = same
 	}
-	i, _ := slices.BinarySearchFunc(found, wanted, semver.Compare)
-	return found[min(i, len(found)-1)][1:]
+	i, _ := slices.BinarySearchFunc(found, wanted, releases.Compare)
+	return found[min(i, len(found)-1)]
 }

@@ -2,7 +2,6 @@ package site
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -106,25 +106,13 @@ func ReplaceFile(path string, content []byte) error {
 
 // replaceFile writes a new file beside path, and renames it. prepare sets its mode before it has content.
 func replaceFile(path string, content []byte, prepare func(*os.File) error) error {
-	f, err := os.OpenFile(filepath.Join(filepath.Dir(path), ".etcdplay-"+rand.Text()), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
-	if err != nil {
-		return err
-	}
-	// After the rename there is nothing left to remove.
-	defer func() { _ = os.Remove(f.Name()) }()
-	defer func() { _ = f.Close() }() // for a step that fails
-	err = prepare(f)
-	for _, step := range []func() error{
-		func() error { _, err := f.Write(content); return err },
-		f.Sync,
-		f.Close,
-		func() error { return os.Rename(f.Name(), path) },
-	} {
-		if err == nil {
-			err = step()
+	return journal.ReplaceFileWith(path, 0o666, func(f *os.File) error {
+		if err := prepare(f); err != nil {
+			return err
 		}
-	}
-	return err
+		_, err := f.Write(content)
+		return err
+	})
 }
 
 // Locate returns where a file is that was named in the folder dir.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
 func notePath(state, name, on string) string {
@@ -24,7 +25,7 @@ func Note(state string, o *Origin) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(file, []byte(o.Text()), 0o600)
+	return journal.ReplaceFile(file, []byte(o.Text()))
 }
 
 // Forget removes what Note has kept of the units called name.

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/hashicorp/go-version"
-
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
@@ -172,18 +171,13 @@ func (j *judge) acceptsShortWAL(h *facts.Host) bool {
 // appliesBeforeSaving reports whether this version of etcd applies committed entries while it saves them, so that a
 // power cut can leave its WAL behind its database.
 func appliesBeforeSaving(text string) bool {
-	v, err := version.NewVersion(text)
-	if err != nil {
-		return false
+	switch releases.Minor(text) {
+	case "3.4":
+		return releases.IsBefore(text, "3.4.21")
+	case "3.5":
+		return releases.IsBefore(text, "3.5.5")
 	}
-	minor, patch := v.Segments()[1], v.Segments()[2]
-	switch minor {
-	case 4:
-		return patch < 21
-	case 5:
-		return patch < 5
-	}
-	return minor >= 6
+	return releases.IsAtLeast(text, "3.6")
 }
 
 // findCommitted returns the highest index that any data of this cluster knows to be committed.

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/go-version"
-
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
@@ -111,12 +110,12 @@ func (j *judge) findOldBinary(s recovery.State, h *facts.Host) *Obstacle {
 	if h.Next != nil {
 		installed = cmp.Or(installed, h.Next.Version)
 	}
-	has, _ := version.NewVersion(world.Release(installed)) // nil if it is not known
-	needed, _ := version.NewVersion(world.Release(j.findVersionOfNewestCopy(s)))
-	if has == nil || needed == nil || needed.Segments()[1] < 6 || !has.LessThan(needed) {
+	needed := world.Release(j.findVersionOfNewestCopy(s))
+	isTooOld := releases.IsAtLeast(needed, "3.6") && releases.IsBefore(world.Release(installed), needed)
+	if !isTooOld {
 		return nil
 	}
-	return &Obstacle{Kind: BinaryTooOld, Need: NeedProgram, Host: h, Installed: installed, Required: needed.String()}
+	return &Obstacle{Kind: BinaryTooOld, Need: NeedProgram, Host: h, Installed: installed, Required: needed}
 }
 
 // findVersionOfNewestCopy returns that of the database or backup from which a new cluster would be made; "" if none would.

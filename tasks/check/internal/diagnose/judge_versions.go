@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/go-version"
-
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -15,18 +13,16 @@ import (
 // judgeVersions has one finding for each version with known bugs, since one upgrade fixes them all.
 func (j *judge) judgeVersions() {
 	members := map[string][]string{} // by version
-	minors := map[[2]int]bool{}
+	minors := map[string]bool{}
 	for _, m := range j.Cluster.Members {
-		v, err := version.NewVersion(m.Version)
-		if err != nil {
+		minor := releases.Minor(m.Version)
+		if minor == "" {
 			continue
 		}
 		members[m.Version] = append(members[m.Version], j.LabelOf(m))
-		minors[[2]int(v.Segments())] = true
+		minors[minor] = true
 	}
-	running := slices.SortedFunc(maps.Keys(members), func(a, b string) int {
-		return version.Must(version.NewVersion(a)).Compare(version.Must(version.NewVersion(b)))
-	})
+	running := slices.SortedFunc(maps.Keys(members), releases.Compare)
 	if len(running) == 0 {
 		return
 	}

@@ -2,7 +2,6 @@ package facts
 
 import (
 	"cmp"
-	"net"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -161,8 +160,7 @@ func SpecNames(hosts []engine.HostSpec) []string {
 
 // IsLocal reports whether a URL leads to whichever machine uses it.
 func IsLocal(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && (slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, u.Hostname()) || net.ParseIP(u.Hostname()).IsUnspecified())
+	return world.AreDefaultURLs([]string{text})
 }
 
 // IsRemote reports whether a URL is meant for other machines.

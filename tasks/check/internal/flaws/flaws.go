@@ -3,10 +3,9 @@ package flaws
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/hashicorp/go-version"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
@@ -49,10 +48,12 @@ func All() []Flaw { return slices.Concat(upgradeFlaws(), flaws) }
 
 // Of returns the bugs of a version, the worst first.
 func Of(text string) []Flaw {
-	v, err := version.NewVersion(text)
-	if err != nil {
+	n := releases.Numbers(text)
+	if n == nil {
 		return nil
 	}
+	n = append(n, 0)                               // 3.5 counts as 3.5.0
+	v := fmt.Sprintf("%d.%d.%d", n[0], n[1], n[2]) // a pre-release counts as its release
 	found := lists.Filter(All(), func(f Flaw) bool { return f.affects(v) })
 	slices.SortStableFunc(found, func(a, b Flaw) int { return cmp.Compare(b.Severity, a.Severity) })
 	return found
@@ -122,7 +123,7 @@ func upgradeFlaws() []Flaw {
 			f.Code, f.Severity, f.What, first = "version-loses-data", High, "has a bug: "+what, t.ArriveAt
 		}
 		if first != "" {
-			f.since, f.fixed = first[:strings.LastIndex(first, ".")]+".0", []string{first}
+			f.since, f.fixed = releases.Minor(first)+".0", []string{first}
 			found = append(found, f)
 		}
 	}
@@ -130,17 +131,16 @@ func upgradeFlaws() []Flaw {
 }
 
 // affects reports whether a release has the fault.
-func (f Flaw) affects(v *version.Version) bool {
-	v = v.Core()
-	if v.LessThan(version.Must(version.NewVersion(f.since))) {
+func (f Flaw) affects(v string) bool {
+	if releases.IsBefore(v, f.since) {
 		return false
 	}
-	at := v.Segments()
-	for _, text := range f.fixed {
-		fixed := version.Must(version.NewVersion(text))
-		of := fixed.Segments()
-		if (at[0] == of[0] && at[1] == of[1]) || v.LessThan(fixed) {
-			return v.LessThan(fixed)
+	for _, fixed := range f.fixed {
+		if releases.IsBefore(v, fixed) {
+			return true
+		}
+		if releases.Minor(v) == releases.Minor(fixed) {
+			return false
 		}
 	}
 	return false

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
@@ -102,9 +103,7 @@ func (c *Client) readAgreedList(reads *quorumReads) (*clientv3.MemberListRespons
 
 // isFrom35 reports whether a version of etcd is known to be 3.5 or later.
 func isFrom35(v string) bool {
-	var major, minor int
-	_, err := fmt.Sscanf(v, "%d.%d", &major, &minor)
-	return err == nil && (major > 3 || (major == 3 && minor >= 5))
+	return releases.IsAtLeast(v, "3.5")
 }
 
 // Listing is the member list as API 3 gives it.

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdmain"
 
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -38,7 +39,7 @@ func chooseEtcd(ctx context.Context, named, dataVersion string) (replayer, error
 	}
 	if path, err := exec.LookPath("etcd"); err == nil {
 		installed, err := inspectEtcd(ctx, path)
-		if err == nil && minorOf(installed.version) == dataVersion {
+		if err == nil && releases.Minor(installed.version) == dataVersion {
 			return installed, nil
 		}
 	}
@@ -61,12 +62,6 @@ func inspectEtcd(ctx context.Context, binary string) (replayer, error) {
 	}
 	number, _, _ := strings.Cut(rest, "\n")
 	return replayer{binary, number}, nil
-}
-
-// minorOf returns 3.5 for 3.5.21.
-func minorOf(version string) string {
-	parts := strings.Split(version, ".")
-	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
 // etcdEnvironment has none of the operator's ETCD_ variables, which may name a real member's directories.

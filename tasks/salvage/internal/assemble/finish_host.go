@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
@@ -195,9 +196,9 @@ func (j *job) listUnproven(r *result) (all []string) {
 	}
 	all = append(all, "there may have been later writes: a lost end of the WAL leaves no trace, and other members may have got further")
 	written := j.findDataVersion()
-	if r.replayed > 0 && written != minorOf(j.etcd.version) {
+	if r.replayed > 0 && written != releases.Minor(j.etcd.version) {
 		all = append(all, fmt.Sprintf("etcd %s has replayed the requests of etcd %s, and versions differ in rare cases, such as permissions in transactions",
-			minorOf(j.etcd.version), cmp.Or(written, "of an unknown version")))
+			releases.Minor(j.etcd.version), cmp.Or(written, "of an unknown version")))
 	}
 	if b.kind == FromDatabase && r.hasUsers {
 		isInRoot := b.root.IsInline(userBucket) && b.root.IsInline(roleBucket)

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
@@ -179,7 +180,7 @@ func (j *job) findNewestRoot() *pages.Root {
 // findDataVersion returns the cluster's minor version, such as 3.5; "" if it is not known.
 func (j *job) findDataVersion() string {
 	cluster, _ := j.findNewestRoot().Read(clusterBucket) // it is empty then
-	return minorOf(string(cluster["clusterVersion"]))
+	return releases.Minor(string(cluster["clusterVersion"]))
 }
 
 func (j *job) say(format string, args ...any) {

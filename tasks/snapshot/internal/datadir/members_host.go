@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
@@ -162,9 +163,12 @@ func (l raftLog) readSnapMembers(dir string) memberList {
 }
 
 // minor returns the 6 of the cluster version 3.6.0; 0 if it is not known.
-func (o *Outline) minor() (n int) {
-	if o != nil {
-		_, _ = fmt.Sscanf(o.Version, "3.%d", &n) // a new cluster has no version
+func (o *Outline) minor() int {
+	if o == nil {
+		return 0
 	}
-	return n
+	if n := releases.Numbers(o.Version); n != nil { // a new cluster has no version
+		return n[1]
+	}
+	return 0
 }

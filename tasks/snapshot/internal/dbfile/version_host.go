@@ -7,6 +7,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // ReadVersion returns the oldest minor version of etcd that accepts a database, such as 3.6.0; "" if that is before 3.6.
@@ -16,7 +18,10 @@ import (
 func ReadVersion(tx *bbolt.Tx) string {
 	var minor int64
 	if cluster := tx.Bucket(schema.Cluster.Name()); cluster != nil {
-		_, _ = fmt.Sscanf(string(cluster.Get(schema.ClusterClusterVersionKeyName)), "3.%d", &minor) // a new cluster has no version
+		n := releases.Numbers(string(cluster.Get(schema.ClusterClusterVersionKeyName)))
+		if n != nil { // a new cluster has no version
+			minor = int64(n[1])
+		}
 	}
 	storage := schema.ReadStorageVersionFromSnapshot(tx)
 	switch {
