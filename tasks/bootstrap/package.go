@@ -52,7 +52,7 @@ func observePackage(ctx context.Context, l engine.Look, _ struct{}) (r packageRe
 		return r, ctx.Err()
 	}
 	found := all[0]
-	v2, err := v2data.Read(ctx, l.Host, v2data.FindDirs(start, l.Cluster.DataDir))
+	v2, err := v2data.Read(ctx, l.Host, inspect.FindDirs(start, l.Cluster.DataDir))
 	r = packageResults{
 		Alone: true, Packaged: found.HasDefaultIdentity(), Used: !found.IsUnused || v2.Keys > 0, Endpoint: found.Endpoints[0],
 		Contents: fmt.Sprintf("%s at revision %d", prose.Count(int(found.Keys), "key"), found.Revision),

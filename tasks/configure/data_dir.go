@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // dataDropin is the name of the drop-in that the argument data_dropin has the text of.
@@ -43,8 +44,8 @@ func (a args) setDataDir(ctx context.Context, l engine.Look, c *etcdunit.Configu
 	}
 	before, _ := c.Start().DataDir()
 	wanted := []setting{{"data-dir", dir}}
-	if wal, _ := c.Value("wal-dir"); path.Clean(wal) == path.Join(before.Value, "member/wal") { // the default, written out
-		wanted = append(wanted, setting{"wal-dir", path.Join(dir, "member/wal")})
+	if wal, _ := c.Value("wal-dir"); path.Clean(wal) == ondisk.DefaultDirs(before.Value).WAL { // the default, written out
+		wanted = append(wanted, setting{"wal-dir", ondisk.DefaultDirs(dir).WAL})
 	}
 	for _, s := range wanted {
 		if have, _ := c.Value(s.flag); have == s.value {

@@ -3,13 +3,13 @@ package etcd
 import (
 	"context"
 	"fmt"
-	"path"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 const (
@@ -32,7 +32,7 @@ func checkDisk(ctx context.Context, l engine.Look, m world.Member) error {
 	if err != nil {
 		return nil
 	}
-	dir := path.Join(l.Cluster.DataDir, "member/snap")
+	dir := ondisk.DefaultDirs(l.Cluster.DataDir).SnapDir()
 	if _, err := r.Stat(ctx, dir); err != nil {
 		return nil // the data is elsewhere
 	}

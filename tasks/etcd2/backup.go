@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
@@ -158,7 +159,7 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 	if s.Done != nil {
 		return a.results(*s.Done), nil
 	}
-	data, err := readDataDir(ctx, h.Host, a.DataDir)
+	data, err := readDataDir(ctx, h.Host, ondisk.DefaultDirs(a.DataDir)) // the WAL that etcdctl copies
 	if err != nil {
 		return backupResults{}, engine.Definite(err)
 	}

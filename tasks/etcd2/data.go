@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
@@ -22,7 +23,10 @@ func dataType() *engine.Type {
 		Usual:     engine.Usual{Seconds: 0.2},
 		Retryable: true,
 		Observe: func(ctx context.Context, l engine.Look, a dataArgs) (dataResults, error) {
-			return readDataDir(ctx, l.Host, a.DataDir)
+			if path.Clean(a.DataDir) != path.Clean(l.Cluster.DataDir) { // the unit's settings do not apply to a copy
+				return readDataDir(ctx, l.Host, ondisk.DefaultDirs(a.DataDir))
+			}
+			return readUnitData(ctx, l, l.Cluster.Unit, a.DataDir)
 		},
 		Report: func(_ dataArgs, s dataResults) dataResults { return s },
 		Plan: func(p engine.Planning, a dataArgs, s dataResults) (engine.Planned, dataResults) {
@@ -58,12 +62,28 @@ type dataResults struct {
 	Proxy     bool   `play:"proxy" doc:"Whether the directory contains the member list of a v2 proxy."`
 }
 
-// readDataDir reads the log in a data directory.
-func readDataDir(ctx context.Context, r conn.Reader, dataDir string) (s dataResults, err error) {
-	if s.Proxy, err = pathstate.Exists(ctx, r, path.Join(dataDir, "proxy")); err != nil {
+// readUnitData is readDataDir for the WAL that a unit would start with.
+func readUnitData(ctx context.Context, l engine.Look, unit, dataDir string) (dataResults, error) {
+	dirs, err := inspect.ReadDirs(ctx, l.Host, unit, dataDir)
+	if errors.Is(err, engine.ErrImagined) && l.AtNow != nil { // the plan edits the unit, and the run reads it again
+		var present conn.Reader
+		if present, err = l.AtNow(ctx, l.Host.Name()); err != nil {
+			return dataResults{}, err
+		}
+		dirs, err = inspect.ReadDirs(ctx, present, unit, dataDir)
+	}
+	if err != nil {
+		return dataResults{}, err
+	}
+	return readDataDir(ctx, l.Host, dirs)
+}
+
+// readDataDir reads the WAL of a member, and looks for the directory of a proxy.
+func readDataDir(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (s dataResults, err error) {
+	if s.Proxy, err = pathstate.Exists(ctx, r, path.Join(dirs.Data, "proxy")); err != nil {
 		return s, err
 	}
-	w, err := readWAL(ctx, r, dataDir)
+	w, err := inspect.ReadWAL(ctx, r, dirs)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/silence"
@@ -72,7 +72,7 @@ type forceState struct {
 }
 
 func observeForce(ctx context.Context, l engine.Look, a forceArgs) (s forceState, err error) {
-	if s.Data, err = readDataDir(ctx, l.Host, a.DataDir); err != nil {
+	if s.Data, err = readUnitData(ctx, l, a.Unit, a.DataDir); err != nil {
 		return s, err
 	}
 	var u conn.Unit
@@ -224,7 +224,7 @@ func applyForce(ctx context.Context, h engine.Hands, a forceArgs, s forceState) 
 	if s.Alone {
 		return r, nil
 	}
-	if db, err := h.Host.Stat(ctx, path.Join(a.DataDir, "member/snap/db")); err == nil { // etcd 2 has none
+	if db, err := h.Host.Stat(ctx, ondisk.DefaultDirs(a.DataDir).Database()); err == nil { // etcd 2 has none
 		progress.Allow(h.Look, db.Size)
 	}
 	defer silence.NoteStart(h.Look)
@@ -297,7 +297,7 @@ func verifyForce(ctx context.Context, l engine.Look, a forceArgs, r forceResults
 	if err != nil {
 		return err
 	}
-	before, err := readDataDir(ctx, l.Host, a.DataDir)
+	before, err := readUnitData(ctx, l, a.Unit, a.DataDir)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -134,7 +135,7 @@ func usualReads() []*conn.Glance {
 	all := []*conn.Glance{
 		{What: conn.ReadDir, Path: "/var/lib"}, // with the data directory and its owner
 		{What: conn.Stat, Path: "/var/lib/etcd/member"},
-		{What: conn.Stat, Path: "/var/lib/etcd/member/wal"},
+		{What: conn.Stat, Path: ondisk.DefaultDirs("/var/lib/etcd").WAL},
 		{What: conn.ReadFile, Path: "/etc/default/etcd"},
 		{What: conn.ReadFile, Path: "/etc/hostname"}, // for %H
 		{What: conn.ReadFile, Path: coreosWrapper},

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // Setting is one setting that etcd would start with.
@@ -266,7 +267,7 @@ func (s Start) LogOutside(dataDir string) (log Setting, why string) {
 		return Setting{}, why
 	}
 	log.Value = s.outsideUnit(s.absolutePath(log.Value))
-	if log.Value == path.Join(dataDir, "member/wal") {
+	if log.Value == ondisk.DefaultDirs(dataDir).WAL {
 		return Setting{}, why
 	}
 	return log, why

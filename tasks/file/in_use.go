@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // FindUse says why data that was moved aside to p is in use again; "" if it is not. To go back to it, people
@@ -27,7 +28,8 @@ func FindUse(ctx context.Context, r conn.Reader, c engine.Cluster, p string) (wh
 		return "", err
 	}
 	for _, dir := range dirs {
-		for _, part := range []string{dir, dir + "/member", dir + "/member/snap", dir + "/member/wal"} {
+		inside := ondisk.DefaultDirs(dir)
+		for _, part := range []string{dir, dir + "/member", inside.SnapDir(), inside.WAL} {
 			leadsTo, err := conn.Resolve(ctx, r, part)
 			if errors.Is(err, syscall.ENOTDIR) { // move-data leaves a file named member
 				continue

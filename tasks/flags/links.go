@@ -9,12 +9,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // followLinks reads the symbolic links that lead to the data in dir and to the log.
 func (st *settingsResults) followLinks(ctx context.Context, r conn.Reader, a settingsArgs, start etcdunit.Start, dir string) error {
-	all := pathstate.StatAll(ctx, r, dir, path.Join(dir, "member"), cmp.Or(st.WALDir, path.Join(dir, "member/wal")))
+	all := pathstate.StatAll(ctx, r, dir, path.Join(dir, "member"), cmp.Or(st.WALDir, ondisk.DefaultDirs(dir).WAL))
 	data, member, log := all[0], all[1], all[2]
 	if data.Err != nil && !errors.Is(data.Err, fs.ErrNotExist) {
 		return data.Err

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
@@ -94,7 +95,7 @@ func observePrepare(ctx context.Context, l engine.Look, a prepareArgs) (s prepar
 	if err != nil || (a.OnlyMask && k.Unit) {
 		return s, err
 	}
-	hasData, err := pathstate.Exists(ctx, l.Host, path.Join(c.DataDir, "member/snap/db"))
+	hasData, err := pathstate.Exists(ctx, l.Host, ondisk.DefaultDirs(c.DataDir).Database())
 	mayStart := !k.Unit && (hasData || k.unit.ActiveState == "active")
 	if !mayStart && !etcdunit.IsMasked(k.unit) {
 		s.Mask = c.Unit

@@ -81,8 +81,8 @@ func openOrigin(ctx context.Context, l engine.Look, o Options) (from origin, err
 		if err != nil && !errors.Is(err, conn.ErrNoUnit) {
 			return from, err
 		}
-		if wal, _ := h.Next.LogOutside(dataDir); path.IsAbs(wal.Value) {
-			from.WALDir = path.Clean(wal.Value)
+		if dirs := inspect.FindDirs(h.Next, dataDir); dirs.HasSeparateWAL() {
+			from.WALDir = dirs.WAL
 		}
 	}
 	from.tool, err = onhost.Find(ctx, from.host)

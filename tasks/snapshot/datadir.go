@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -10,8 +9,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -116,8 +116,8 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 	}
 	l.Say("reading %s", dir)
 	if !a.SkipPages {
-		db, _ := l.Host.Stat(ctx, path.Join(dir, "member/snap/db")) // the reading reports what is wrong with it
-		progress.Allow(l, 2*db.Size)                                // its pages are checked, and its keys are hashed
+		db, _ := l.Host.Stat(ctx, ondisk.DefaultDirs(dir).Database()) // the reading reports what is wrong with it
+		progress.Allow(l, 2*db.Size)                                  // its pages are checked, and its keys are hashed
 	}
 	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
@@ -150,24 +150,11 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 // member/wal in the data directory. Settings that cannot be determined are reported by
 // etcd_settings.
 func logOutside(ctx context.Context, l engine.Look) (string, error) {
-	if l.Cluster.Unit == "" {
-		return "", nil
-	}
-	u, err := l.Host.Unit(ctx, l.Cluster.Unit)
-	if errors.Is(err, conn.ErrNoUnit) {
-		return "", nil
-	}
-	if err != nil {
+	dirs, err := inspect.ReadDirs(ctx, l.Host, l.Cluster.Unit, l.Cluster.DataDir)
+	if err != nil || !dirs.HasSeparateWAL() {
 		return "", err
 	}
-	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
-	if err != nil {
-		return "", err
-	}
-	if log, _ := start.LogOutside(l.Cluster.DataDir); path.IsAbs(log.Value) {
-		return path.Clean(log.Value), nil
-	}
-	return "", nil
+	return dirs.WAL, nil
 }
 
 func reportDataDir(_ dataDirArgs, h datadir.Observation) dataDirResults {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -45,7 +46,7 @@ func restoredLog(dataDir, restored, walDir, run string) string {
 	live := replacedDir(dataDir, restored)
 	switch {
 	case walDir == "" && live == dataDir:
-		return path.Join(restored, "member/wal")
+		return ondisk.DefaultDirs(restored).WAL
 	case walDir == "":
 		return path.Join(restored, "wal")
 	case isWithin(walDir, live):
@@ -183,9 +184,9 @@ func isUnchanged(a, b pathState) bool { return (!a.Exists && !b.Exists) || a.Sam
 // the remedy; "" if there is none. A data directory that is itself a mount point is none:
 // its directory member can be moved. walDir is "" for a log in the data directory.
 func whyImmovable(ctx context.Context, r conn.Reader, dataDir, walDir string) (string, error) {
-	member := path.Join(dataDir, "member")
-	paths := []string{member, path.Join(member, "snap"), path.Join(member, "wal")}
-	if walDir != "" && walDir != paths[2] {
+	member, defaults := path.Join(dataDir, "member"), ondisk.DefaultDirs(dataDir)
+	paths := []string{member, defaults.SnapDir(), defaults.WAL}
+	if walDir != "" && walDir != defaults.WAL {
 		paths = append(paths, walDir)
 	}
 	all, err := statPaths(ctx, r, paths...)

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -150,7 +151,7 @@ func (a pointArgs) describeHost(ctx context.Context, l engine.Look) (restorePoin
 	p := restorePoint{Format: pointFormat, ClusterID: a.ClusterID, Lost: a.Lost, Data: dir, WALDir: ptr.Or(a.WALDir, "")}
 	p.Token, p.PeerURLs = l.Cluster.Token, listPeerURLs(l.Cluster, a.Lost)
 	member := path.Join(dir, "member")
-	found, err := statPaths(ctx, l.Host, dir, member, ptr.Or(a.WALDir, path.Join(member, "wal")))
+	found, err := statPaths(ctx, l.Host, dir, member, ptr.Or(a.WALDir, ondisk.DefaultDirs(dir).WAL))
 	if err != nil {
 		return p, err
 	}

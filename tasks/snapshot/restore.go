@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -411,7 +412,7 @@ func verifyRestore(ctx context.Context, l engine.Look, a restoreArgs, r restoreR
 	case m.Run != l.RunID || m.Token != a.Token || m.Name != a.Name:
 		return fmt.Errorf("%s was restored by run %s, for member %s with token %s", a.DataDir, m.Run, m.Name, m.Token)
 	}
-	db := path.Join(a.DataDir, "member/snap/db")
+	db := ondisk.DefaultDirs(a.DataDir).Database()
 	if a.memberOnly(l.Cluster) {
 		db = path.Join(a.DataDir, "snap/db")
 	}
@@ -456,5 +457,5 @@ type restoreRequest struct {
 
 // log returns the directory in which the log is created.
 func (q restoreRequest) log() string {
-	return cmp.Or(q.StagingLog, path.Join(q.Staging, "member/wal"))
+	return cmp.Or(q.StagingLog, ondisk.DefaultDirs(q.Staging).WAL)
 }

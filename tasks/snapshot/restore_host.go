@@ -50,7 +50,7 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if after, err := os.Stat(file); err != nil || !os.SameFile(before, after) || after.Size() != before.Size() || !after.ModTime().Equal(before.ModTime()) {
 		return m, fmt.Errorf("%s has changed during the restore", m.Snapshot)
 	}
-	if err := m.checkDatabase(filepath.Join(dir, "member", "snap", "db"), q); err != nil {
+	if err := m.checkDatabase(filepath.Join(dir, databaseIn), q); err != nil {
 		return m, err
 	}
 	if err := errors.Join(syncTree(log), syncDir(filepath.Dir(log)), syncTree(dir)); err != nil {

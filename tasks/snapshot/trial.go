@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -60,8 +61,8 @@ type trialRequest struct {
 }
 
 const (
-	trialData  = "data"           // the data directory of the test, in the scratch directory
-	databaseIn = "member/snap/db" // the database in a data directory
+	trialData  = "data"              // the data directory of the test, in the scratch directory
+	databaseIn = ondisk.DatabaseFile // the database in a data directory
 )
 
 type trialState struct {

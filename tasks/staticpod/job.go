@@ -6,12 +6,12 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"path"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/preserve"
 )
 
@@ -37,7 +37,7 @@ func (p Pod) writeScript(script string, variables ...string) string {
 	data := cmp.Or(m.HostPath(m.Flag("data-dir")), "/var/lib/etcd")
 	variables = append(variables,
 		"etcd_argument", cmp.Or(m.findArgument("listen-peer-urls", "config-file"), "--peer-cert-file="+peerCert),
-		"database", path.Join(data, "member/snap/db"),
+		"database", ondisk.DefaultDirs(data).Database(),
 	)
 	var b strings.Builder
 	for i := 0; i < len(variables); i += 2 {

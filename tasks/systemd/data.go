@@ -1,99 +1,114 @@
 package systemd
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
-	"strconv"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
-// logHeadScript prints the beginning of the first segment of a member's log in $2, for the
-// data directory $1. Both are relative to the host's root. It exits with 3 if there is a member
-// without a log, 4 if there is no member, and 5 if it lacks the permission to read it.
-const logHeadScript = `for f in ".$2"/*.wal; do [ -f "$f" ] && exec head -c 4096 "$f"; done
-[ -d ".$1/member" ] && exit 3
-[ -d ".$1" ] && ! [ -x ".$1" ] && exit 5
-exit 4`
-
-// DataOf reads which member and cluster the data directory on the task's host belongs
-// to. If it cannot be read, the result is unknown, not an error: one check is skipped.
-func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return dataOf(ctx, l, true) }
-
-// dataOf is DataOf. With perhapsNew, it first checks whether there is any data, which takes a round trip.
-func dataOf(ctx context.Context, l engine.Look, perhapsNew bool) (world.Data, error) {
+// DataOf reads which member and cluster the data on the task's host belongs to, wherever the settings of its unit place
+// the WAL. If it cannot be read, the result is unknown, not an error: one check is skipped.
+func DataOf(ctx context.Context, l engine.Look) (world.Data, error) {
 	if l.Cluster.DataDir == "" {
 		return world.Data{}, nil
 	}
+	dirs, unread := inspect.ReadDirs(ctx, l.Host, l.Cluster.Unit, l.Cluster.DataDir)
+	if errors.Is(unread, conn.ErrUnreachable) {
+		return world.Data{}, unread
+	}
+	found, err := inspect.ReadOwner(ctx, l.Host, dirs)
+	if err == nil && found.LacksWAL && dirs.HasSeparateWAL() { // the data may be older than the setting
+		found, err = inspect.ReadOwner(ctx, l.Host, ondisk.DefaultDirs(dirs.Data))
+	}
+	return found.Data, err
+}
+
+// startData is the data that the next start of a member would find.
+type startData struct {
+	inspect.Owner
+	dirs ondisk.Dirs
+}
+
+func readStartData(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (startData, error) {
+	owner, err := inspect.ReadOwner(ctx, r, dirs)
+	return startData{owner, dirs}, err
+}
+
+// readDefaultData reads the data at its default paths, which needs no settings and so can share their round trips.
+// followSettings must correct the result. With perhapsNew, it first checks whether there is any data, which takes a round trip.
+func readDefaultData(ctx context.Context, l engine.Look, perhapsNew bool) (startData, error) {
+	if l.Cluster.DataDir == "" {
+		return startData{}, nil
+	}
+	dirs := ondisk.DefaultDirs(l.Cluster.DataDir)
 	if perhapsNew {
-		member := conn.Glance{What: conn.Stat, Path: path.Join(l.Cluster.DataDir, "member")}
+		member := conn.Glance{What: conn.Stat, Path: path.Join(dirs.Data, "member")}
 		// The model of a plan does not know what a member would find there. It asks so that the run foresees it.
 		conn.LookAt(ctx, l.Host, &member)
 		if errors.Is(member.Err, fs.ErrNotExist) && !l.Began.IsZero() {
-			return world.Data{Known: true}, nil // as for every new member, without starting a program
+			empty := inspect.Owner{Data: world.Data{Known: true}} // as for every new member, without starting a program
+			return startData{empty, dirs}, nil
 		}
 	}
-	return readData(ctx, l.Host, l.Cluster.DataDir, path.Join(l.Cluster.DataDir, "member/wal"))
+	return readStartData(ctx, l.Host, dirs)
 }
 
-// followData returns the data that a start would find if the cluster's data directory has none, and the settings name
-// another directory. A run that moves the data still has the old directory in its cluster.
-func followData(ctx context.Context, l engine.Look, start etcdunit.Start, found world.Data) (world.Data, error) {
-	if !found.Known || found.Present || start.GuessesDataDir() || start.DataDirConflict(l.Cluster) == "" {
-		return found, nil
+// followSettings reads the data again if the settings name other paths. Their data directory counts if that of the
+// cluster is empty, because a run that moves the data still has the old directory in its cluster.
+func (d startData) followSettings(ctx context.Context, l engine.Look, start etcdunit.Start) (startData, error) {
+	dataDir := l.Cluster.DataDir
+	isEmpty := d.Known && !d.Present
+	if isEmpty && !start.GuessesDataDir() && start.DataDirConflict(l.Cluster) != "" {
+		set, _ := start.DataDir() // a conflict shows that it is known
+		dataDir = set.Value
 	}
-	dir, _ := start.DataDir()
-	return readData(ctx, l.Host, dir.Value, path.Join(dir.Value, "member/wal"))
-}
-
-// readData is DataOf for the data directory dir, whose log is in the directory log.
-func readData(ctx context.Context, host conn.Reader, dir, log string) (world.Data, error) {
-	r, err := host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", logHeadScript, "sh", dir, log}, Brief: true})
-	switch {
-	case errors.Is(err, conn.ErrUnreachable), errors.Is(err, conn.ErrRefused), ctx.Err() != nil:
-		return world.Data{}, err
-	case err != nil:
-		return world.Data{}, nil // the plan has changed the host, or the permission is missing
-	}
-	switch r.ExitCode {
-	case 0:
-		d := world.Data{Known: true, Present: true}
-		if member, cluster, err := parseLogOwner(r.Stdout); err == nil {
-			d.Member, d.Cluster = member, cluster
-		}
+	dirs := inspect.FindDirs(start, dataDir)
+	if dataDir == "" || dirs == d.dirs {
 		return d, nil
-	case 3:
-		return world.Data{Known: true, Present: true}, nil
-	case 4:
-		return world.Data{Known: true}, nil
 	}
-	return world.Data{}, nil
+	return readStartData(ctx, l.Host, dirs)
 }
 
-var errNoOwner = errors.New("the WAL does not begin with the IDs of its member and cluster")
-
-// parseLogOwner reads the IDs of member and cluster from the beginning of a segment of
-// etcd's write-ahead log. It consists of records:
-// the first is a checksum, the second has the IDs
-// (go.etcd.io/etcd/server/v3/storage/wal, Metadata in etcdserverpb).
-func parseLogOwner(head []byte) (member, cluster string, err error) {
-	records := bytes.NewReader(head)
-	for range 2 {
-		record, err := ondisk.ReadRecord(records, nil)
-		if err != nil {
-			break
-		}
-		fields := ondisk.ParseMessage(record)
-		if ids := ondisk.ParseMessage(fields[3].Bytes); fields[1].Number == 1 && ids[1].Number != 0 && ids[2].Number != 0 {
-			return strconv.FormatUint(ids[1].Number, 16), strconv.FormatUint(ids[2].Number, 16), nil
-		}
+// checkData is Q20 for the start of a unit. A member that has only half of its data is judged like one that has none.
+func (s unitState) checkData(c *world.Cluster, host, unit string) []world.Check {
+	checks := c.MayStart(host, unit, s.Data).Checks
+	if len(checks) == 0 {
+		return nil
 	}
-	return "", "", errNoOwner
+	q, dirs := &checks[0], s.stored.dirs
+	ifEmpty := c.MayStart(host, unit, world.Data{Known: true})
+	switch {
+	case !q.Holds:
+		if s.Data.Present && dirs.HasSeparateWAL() {
+			q.Help = fmt.Sprintf("move the data directory and the WAL directory %s aside: a joining member starts with neither", dirs.WAL)
+		}
+	case s.stored.OnlyWAL && !ifEmpty.OK():
+		return ifEmpty.Checks
+	case s.hasLostWAL() && !ifEmpty.OK():
+		q.Holds = false
+		q.Text = fmt.Sprintf("the member on %s has run before, but %s has no WAL: etcd would start without entries that it has acknowledged to the other members", host, dirs.WAL)
+		q.Help = "check --wal-dir, and that the disk of the WAL is mounted. If the WAL is lost, replace the member (" + advice.Run("replace-member", "failed="+host) + ")"
+	case s.Data.Present && s.Data.Member == "":
+		q.Text = fmt.Sprintf("it is not known whose data is on %s, because no readable WAL was found", host)
+	}
+	return checks
+}
+
+// hasLostWAL reports whether the WAL is missing where a stopped etcd is certain to look for it. A container may have
+// a volume of its own there.
+func (s unitState) hasLostWAL() bool {
+	set, _ := s.start.DataDir() // it has no value if it is not known
+	usesDataDir := set.Value == path.Clean(s.stored.dirs.Data)
+	isPathCertain := usesDataDir && inspect.ShowsWALDir(s.start) && !s.start.InContainer()
+	return s.stored.LacksWAL && isPathCertain && s.phase() != running
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
-	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // copyScript needs only a shell, so that it also works on a host whose history cannot be read because etcdplay does
@@ -34,7 +34,7 @@ const (
 
 // dataCopy is a copy of a member's data. It is a data directory itself, with the WAL in member/wal.
 type dataCopy struct {
-	of     lineage.Dirs
+	of     ondisk.Dirs
 	prefix string // of the paths of all copies of this data
 	path   string // of the copy that this run makes
 
@@ -45,7 +45,7 @@ type dataCopy struct {
 
 // placeCopy chooses a path on the file system of the data: beside the data directory, or in it if that is a mount
 // point or a symbolic link.
-func placeCopy(dirs lineage.Dirs, dataDir conn.Info, run string) dataCopy {
+func placeCopy(dirs ondisk.Dirs, dataDir conn.Info, run string) dataCopy {
 	prefix := dirs.Data + copyEnding
 	if dataDir.Mount || dataDir.IsLink() || path.Dir(dirs.Data) == "/" {
 		prefix = path.Join(dirs.Data, "member") + copyEnding
@@ -57,7 +57,7 @@ func placeCopy(dirs lineage.Dirs, dataDir conn.Info, run string) dataCopy {
 func (c *dataCopy) measure(ctx context.Context, r conn.Reader) error {
 	c.size = 0
 	stamp := sha256.New()
-	for _, dir := range []string{path.Join(c.of.Data, "member/snap"), c.of.WAL} {
+	for _, dir := range []string{c.of.SnapDir(), c.of.WAL} {
 		files, err := r.ReadDir(ctx, dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 func putFile(t *testing.T, file, text string) {
@@ -22,7 +23,7 @@ func putFile(t *testing.T, file, text string) {
 
 // newRisk returns the assessed risk of a member on this machine whose WAL is outside its data directory.
 func newRisk(t *testing.T, others world.Health) (*overwriteRisk, engine.Hands) {
-	dirs := lineage.Dirs{Data: filepath.Join(t.TempDir(), "the data"), WAL: t.TempDir()}
+	dirs := ondisk.Dirs{Data: filepath.Join(t.TempDir(), "the data"), WAL: t.TempDir()}
 	putFile(t, dirs.Data+"/member/snap/db", "keys")
 	putFile(t, dirs.WAL+"/0-0.wal", "entries")
 	putFile(t, dirs.WAL+"/0.tmp", "reserved")
@@ -138,7 +139,7 @@ func TestCopyStaysOnTheDisk(t *testing.T) {
 		{Mount: true}:          "/srv/kv/member.before-start-r",
 		{Mode: os.ModeSymlink}: "/srv/kv/member.before-start-r",
 	} {
-		if got := placeCopy(lineage.Dirs{Data: "/srv/kv"}, info, "r").path; got != want {
+		if got := placeCopy(ondisk.Dirs{Data: "/srv/kv"}, info, "r").path; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
@@ -108,14 +109,11 @@ func (f *firstStart) findOldData(ctx context.Context) (problems []string) {
 	if conflict := f.start.DataDirConflict(f.Cluster); conflict != "" && !f.start.GuessesDataDir() {
 		return []string{conflict}
 	}
-	logs := path.Join(f.Cluster.DataDir, "member/wal")
-	if outside, _ := f.start.LogOutside(f.Cluster.DataDir); path.IsAbs(outside.Value) {
-		logs = outside.Value
+	dirs := inspect.FindDirs(f.start, f.Cluster.DataDir)
+	if files, _ := f.Host.ReadDir(ctx, dirs.WAL); len(files) > 0 { // an error shows no data
+		return []string{dirs.WAL + " contains the WAL of another member, which no task moves aside"}
 	}
-	if files, _ := f.Host.ReadDir(ctx, logs); len(files) > 0 { // an error shows no data
-		return []string{logs + " contains the WAL of another member, which no task moves aside"}
-	}
-	if _, err := f.Host.Stat(ctx, path.Join(f.Cluster.DataDir, "member/snap/db")); err == nil {
+	if _, err := f.Host.Stat(ctx, dirs.Database()); err == nil {
 		return []string{f.Cluster.DataDir + " contains the data of another member, which no task moves aside"}
 	}
 	return nil

@@ -13,6 +13,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // precheckFirstStart checks the settings and the disk space of a new member, in the same round trips.
@@ -33,16 +35,14 @@ func precheckSpace(ctx context.Context, l engine.Look, a unitArgs, w *world.Worl
 	if !startsMember || l.Cluster.DataDir == "" || !receivesDatabase(ctx, l, w) {
 		return nil
 	}
-	m := capacity.Member{DataDir: l.Cluster.DataDir, WALDir: path.Join(l.Cluster.DataDir, "member/wal"), MayBeRoot: true, IsAssumed: true}
+	m := capacity.Member{DataDir: l.Cluster.DataDir, WALDir: ondisk.DefaultDirs(l.Cluster.DataDir).WAL, MayBeRoot: true, IsAssumed: true}
 	c, err := etcdunit.ReadConfiguration(ctx, l.Host, a.Unit, "")
 	if err == nil && c.Unclear() == "" && c.Starts() { // else the task that writes the settings reports the reason
 		start := c.Start()
 		user := start.User()
 		m.MayBeRoot = user == "" || user == "root" || user == "0"
-		outside, whyUnknown := start.LogOutside(l.Cluster.DataDir)
-		if path.IsAbs(outside.Value) {
-			m.WALDir = outside.Value
-		}
+		m.WALDir = inspect.FindDirs(start, m.DataDir).WAL
+		_, whyUnknown := start.Setting("wal-dir")
 		m.IsAssumed = whyUnknown != ""
 	}
 	return capacity.Check(ctx, l, m, w)

@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,14 +47,6 @@ func (s unitState) createsWAL(a unitArgs) bool {
 	hasNoData := s.Data.Known && !s.Data.Present
 	beginsStart := a.starts() && !s.Masked && s.phase() != starting
 	return s.Member && hasNoData && beginsStart
-}
-
-// findWALDir returns the directory in which the next start creates its WAL.
-func (s unitState) findWALDir(c engine.Cluster) string {
-	if outside, _ := s.start.LogOutside(c.DataDir); path.IsAbs(outside.Value) {
-		return outside.Value
-	}
-	return path.Join(c.DataDir, "member/wal")
 }
 
 // warnOfSlowDisk measures the file system of dir.

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
@@ -62,7 +63,7 @@ func findRisk(ctx context.Context, l engine.Look, start etcdunit.Start) (r *over
 		}
 		conn.LookAt(ctx, r.host, &top)
 	}
-	r.copy = placeCopy(lineage.FindDirs(start, dir), top.Info, l.RunID) // measure reports a directory that cannot be read
+	r.copy = placeCopy(inspect.FindDirs(start, dir), top.Info, l.RunID) // measure reports a directory that cannot be read
 	return r, nil
 }
 

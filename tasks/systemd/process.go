@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -79,7 +80,7 @@ func observeProcess(ctx context.Context, l engine.Look) processState {
 	if p.DataDir() == "" || p.DataDir() == l.Cluster.DataDir {
 		return s
 	}
-	expected, err := l.Host.Stat(ctx, path.Join("/", l.Cluster.DataDir, "member/snap/db")) // a link may lead to the same file
+	expected, err := l.Host.Stat(ctx, path.Join("/", l.Cluster.DataDir, ondisk.DatabaseFile)) // a link may lead to the same file
 	isOtherFile := err == nil && !expected.IsLink() && expected.Inode != 0 && expected.Inode != p.Database.Inode
 	if isOtherFile || errors.Is(err, fs.ErrNotExist) {
 		s.elsewhere = wouldReopen(ctx, l.Host, *p)
@@ -98,7 +99,7 @@ func wouldReopen(ctx context.Context, r conn.Reader, p proc.Process) bool {
 	if !p.Contained { // else it is a path of the host already
 		dir = p.HostPath(etcdflags.Effective(now.Value, "data-dir"))
 	}
-	info, err := r.Stat(ctx, path.Join("/", dir, "member/snap/db"))
+	info, err := r.Stat(ctx, path.Join("/", dir, ondisk.DatabaseFile))
 	return err == nil && info.Inode == p.Database.Inode
 }
 

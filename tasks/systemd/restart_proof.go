@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -141,7 +142,7 @@ func (r restartProof) checkData(ctx context.Context, u conn.Unit, p proc.Process
 		return unproved(err.Error())
 	}
 	dir, _ := next.DataDir()
-	expected := path.Join("/", cmp.Or(dir.Value, r.Cluster.DataDir), "member/snap/db")
+	expected := path.Join("/", cmp.Or(dir.Value, r.Cluster.DataDir), ondisk.DatabaseFile)
 	info, err := conn.Follow(ctx, r.Host, expected)
 	switch {
 	case describeDatabase(p) == expected, err == nil && info.Inode == p.Database.Inode:

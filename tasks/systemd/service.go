@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // Service reads what the etcd of a host is to the cluster.
@@ -123,17 +124,16 @@ func OwnerOfData(ctx context.Context, host conn.Reader, dir string, start etcdun
 
 // readData is OwnerOfData, and notes what it finds.
 func (r *serviceResults) readData(ctx context.Context, host conn.Reader, dir string, start etcdunit.Start) (data world.Data, err error) {
-	outside, _ := start.LogOutside(dir) // a start is refused if the settings are unclear (Q11)
-	log := cmp.Or(outside.Value, path.Join(dir, "member/wal"))
+	log := inspect.FindDirs(start, dir).WAL // a start is refused if the settings are unclear (Q11)
 	if r.DataPath, err = realPath(ctx, host, dir); err != nil {
 		return data, err
 	}
 	if r.LogPath, err = realPath(ctx, host, log); err != nil {
 		return data, err
 	}
-	data, err = readData(ctx, host, cmp.Or(r.DataPath, dir), cmp.Or(r.LogPath, log))
-	r.MemberID, r.ClusterID = data.Member, data.Cluster
-	return data, err
+	owner, err := inspect.ReadOwner(ctx, host, ondisk.Dirs{Data: cmp.Or(r.DataPath, dir), WAL: cmp.Or(r.LogPath, log)})
+	r.MemberID, r.ClusterID = owner.Member, owner.Cluster
+	return owner.Data, err
 }
 
 // surveyAtOldAddress surveys the cluster at the client URLs in the settings of a host that runs etcd, if the

@@ -160,7 +160,7 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 		})
 	}
 	if a.State == "restarted" || (a.State == "started" && s.phase() != starting) { // else it has a process, and the task only waits for it
-		v.Checks = append(v.Checks, w.Cluster.MayStart(host, a.Unit, s.Data).Checks...)
+		v.Checks = append(v.Checks, s.checkData(&w.Cluster, host, a.Unit)...)
 		if planned := w.Hosts[host]; s.Read && (planned == nil || planned.Files == nil) { // else the plan may change the settings first
 			v.Checks = append(v.Checks, w.Cluster.MayStartNew(host, a.Unit, s.Initial, s.Data).Checks...)
 		}

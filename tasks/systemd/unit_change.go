@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (unitResults, error) {
@@ -20,7 +21,7 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		return unitResults{}, err
 	}
 	if s.createsWAL(a) && h.Afterwards != nil {
-		h.Afterwards(func(ctx context.Context) { warnOfSlowDisk(ctx, h, s.findWALDir(h.Cluster)) })
+		h.Afterwards(func(ctx context.Context) { warnOfSlowDisk(ctx, h, inspect.FindDirs(s.start, h.Cluster.DataDir).WAL) })
 	}
 	now, err := changeWithoutLimit(ctx, h, a, s)
 	if err != nil {

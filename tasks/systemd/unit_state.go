@@ -39,6 +39,7 @@ type unitState struct {
 	// finds the copy of an attempt that has failed.
 	DataCopy string `json:"data_copy,omitempty"`
 
+	stored   startData      // Data, and where it was read
 	risk     *overwriteRisk // nil if the start cannot overwrite anything
 	start    etcdunit.Start
 	mask     string // the file of this program's mask
@@ -157,11 +158,11 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	if a.Unit != l.Cluster.Unit || a.stops() {
 		return observeUnit(ctx, l, a)
 	}
-	var data world.Data
+	var data startData
 	var dataErr error
 	var reading sync.WaitGroup
 	if a.starts() {
-		reading.Go(func() { data, dataErr = dataOf(ctx, l, a.State == "started") })
+		reading.Go(func() { data, dataErr = readDefaultData(ctx, l, a.State == "started") })
 	}
 	u, s, err := observeUnitState(ctx, l, a)
 	if err == nil && !s.satisfies(a) {
@@ -177,11 +178,11 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 		return s, dataErr
 	}
 	if a.starts() {
-		if data, err = followData(ctx, l, s.start, data); err != nil {
+		if data, err = data.followSettings(ctx, l, s.start); err != nil {
 			return s, err
 		}
 	}
-	s.Data = data
+	s.Data, s.stored = data.Data, data
 	switch starts := len(s.start.Argv) > 0; {
 	case starts && ((a.State == "started" && data.Present) || a.checksUnmasked()): // without data it is a new member
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)

@@ -11,6 +11,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // findManager looks for a tool that runs etcd on the host. Only that tool can upgrade it, so
@@ -26,31 +28,24 @@ func (f *findings) findManager(ctx context.Context, r conn.Reader) (managed bool
 
 // dataDir is what is in the directories of a member.
 type dataDir struct {
-	dir     string
-	log     string // the directory of the log
+	ondisk.Dirs
 	program string // the file of etcd; "" if it is not known, as for a container
 	size    int64  // of the database, in bytes
 	proxy   bool   // there is also a directory of a v2 proxy
 }
 
-func (d dataDir) snapshotDir() string { return path.Join(d.dir, "member/snap") }
-func (d dataDir) database() string    { return path.Join(d.snapshotDir(), "db") }
-
 // observeData lists the files of the member that start runs. known is its data directory if no
 // setting has it.
 func observeData(ctx context.Context, r conn.Reader, start etcdunit.Start, known string) (dataDir, error) {
-	d := dataDir{dir: path.Clean(known)}
+	dir := path.Clean(known)
 	if set, _ := start.DataDir(); path.IsAbs(set.Value) {
-		d.dir = set.Value
+		dir = set.Value
 	}
-	d.log = path.Join(d.dir, "member/wal")
-	if outside, _ := start.LogOutside(d.dir); path.IsAbs(outside.Value) {
-		d.log = outside.Value
-	}
+	d := dataDir{Dirs: inspect.FindDirs(start, dir)}
 	if program := start.Program(); path.IsAbs(program) && path.Base(program) == "etcd" && !start.InContainer() {
 		d.program = program
 	}
-	db, proxy := &conn.Glance{What: conn.Stat, Path: d.database()}, &conn.Glance{What: conn.Stat, Path: path.Join(d.dir, "proxy")}
+	db, proxy := &conn.Glance{What: conn.Stat, Path: d.Database()}, &conn.Glance{What: conn.Stat, Path: path.Join(d.Data, "proxy")}
 	conn.LookAt(ctx, r, db, proxy)
 	if db.Err != nil {
 		return d, fmt.Errorf("the data of the member cannot be read: %w", db.Err)
@@ -79,8 +74,8 @@ func (f *findings) findSpace(ctx context.Context, r conn.Reader, d dataDir) erro
 		free     uint64
 		err      error
 	}{
-		{dir: d.snapshotDir(), bytes: d.size + 2*segmentSize, why: "the leader may send a new copy of the database, and the WAL grows"},
-		{dir: d.log, bytes: 2 * segmentSize, why: "the WAL grows"},
+		{dir: d.SnapDir(), bytes: d.size + 2*segmentSize, why: "the leader may send a new copy of the database, and the WAL grows"},
+		{dir: d.WAL, bytes: 2 * segmentSize, why: "the WAL grows"},
 		{dir: path.Dir(d.program), bytes: programSpace, why: "the new binary is kept beside the old one"},
 	}
 	var all sync.WaitGroup

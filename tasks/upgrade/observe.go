@@ -41,7 +41,7 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 		return f, err
 	}
 	if data.proxy {
-		f.addProblem("etcd would not start again, since %s has the directory proxy of a v2 proxy beside the data of the member. Move it away", data.dir)
+		f.addProblem("etcd would not start again, since %s has the directory proxy of a v2 proxy beside the data of the member. Move it away", data.Data)
 	}
 	var space findings
 	var spaceErr error
@@ -75,13 +75,13 @@ const commitInterval = 100 * time.Millisecond
 
 // findData reads what the member has stored.
 func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, start etcdunit.Start, data dataDir, way []string) error {
-	db, err := readDatabase(ctx, l.Host, data.database())
+	db, err := readDatabase(ctx, l.Host, data.Database())
 	if err == nil && !db.hasAll(a.Members) {
 		// etcd writes what has just changed a moment later.
 		if !engine.Sleep(ctx, 3*commitInterval) {
 			return ctx.Err()
 		}
-		db, err = readDatabase(ctx, l.Host, data.database())
+		db, err = readDatabase(ctx, l.Host, data.Database())
 	}
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 		f.addProblem("a downgrade to %s is under way. Finish it, or cancel it with etcdctl downgrade cancel", db.downgradeTo)
 	}
 	if db.storageVersion != "" && !releases.IsAtLeast(way[0], db.storageVersion) {
-		f.addProblem("the data in %s has the storage version %s, which etcd %s cannot read. Name a later version", data.dir, db.storageVersion, way[0])
+		f.addProblem("the data in %s has the storage version %s, which etcd %s cannot read. Name a later version", data.Data, db.storageVersion, way[0])
 	}
 	if db.authenticates && db.storageVersion == "" {
 		if err := f.warnOfPasswords(ctx, l.Host, start, way); err != nil {
@@ -106,7 +106,7 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 	case runsV3Store:
 		return nil
 	}
-	store, err := v2data.Read(ctx, l.Host, v2data.Dirs{Data: data.dir, WAL: data.log})
+	store, err := v2data.Read(ctx, l.Host, data.Dirs)
 	if err != nil {
 		return err
 	}
@@ -129,10 +129,10 @@ func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etc
 // findOldRequests looks for a v2 request after the newest raft snapshot, on which etcd 3.7.0 to 3.7.3 fail to start.
 // Until 3.5, each start of a member writes one.
 func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data dataDir) error {
-	hasRequests, err := v2data.HasRequests(ctx, r, v2data.Dirs{Data: data.dir, WAL: data.log})
+	hasRequests, err := v2data.HasRequests(ctx, r, data.Dirs)
 	if hasRequests {
 		f.ClearLog = true
-		f.addNote("etcd 3.7 would not start, since the WAL in %s still has entries that etcd 3.5 wrote. A new raft snapshot fixes this", data.dir)
+		f.addNote("etcd 3.7 would not start, since the WAL in %s still has entries that etcd 3.5 wrote. A new raft snapshot fixes this", data.Data)
 	}
 	return err
 }
@@ -145,18 +145,18 @@ func (f *findings) judgeAPI2(store v2data.Content, data dataDir) {
 			names += fmt.Sprintf(" and %d more", more)
 		}
 		f.addProblem("etcd 3.6 would not start, since %s has v2 API keys: %s. If clients still need them, move them to the v3 API first. "+
-			"Then delete them with ETCDCTL_API=2 etcdctl rm --recursive, for which etcd has to run with --enable-v2", data.dir, names)
+			"Then delete them with ETCDCTL_API=2 etcdctl rm --recursive, for which etcd has to run with --enable-v2", data.Data, names)
 	}
 	if store.Visible == 0 && store.Keys > 0 {
 		f.addProblem("etcd 3.6 would drop %s in %s, which etcdctl does not list because a part of the name begins with an underscore. "+
-			"Move what clients still need to the v3 API, and delete the rest with ETCDCTL_API=2 etcdctl rm --recursive", prose.Count(store.Keys, "hidden v2 key"), data.dir)
+			"Move what clients still need to the v3 API, and delete the rest with ETCDCTL_API=2 etcdctl rm --recursive", prose.Count(store.Keys, "hidden v2 key"), data.Data)
 	}
 	if store.Users > 0 {
 		f.addProblem("etcd 3.6 would not start, since %s has v2 API users or roles. "+
-			"Remove them with ETCDCTL_API=2 etcdctl, for which etcd has to run with --enable-v2", data.dir)
+			"Remove them with ETCDCTL_API=2 etcdctl, for which etcd has to run with --enable-v2", data.Data)
 	}
 	if store.Refused && store.Visible == 0 && store.Users == 0 {
-		f.addNote("etcd 3.6 would not start, since %s still has v2 API requests in its WAL. A new raft snapshot fixes this", data.dir)
+		f.addNote("etcd 3.6 would not start, since %s still has v2 API requests in its WAL. A new raft snapshot fixes this", data.Data)
 	}
 	f.ClearLog = f.ClearLog || store.Refused
 }

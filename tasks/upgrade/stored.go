@@ -14,7 +14,7 @@ func StorageVersion(ctx context.Context, l engine.Look, start etcdunit.Start) st
 	if err != nil {
 		return ""
 	}
-	db, err := readDatabase(ctx, l.Host, data.database())
+	db, err := readDatabase(ctx, l.Host, data.Database())
 	if err != nil {
 		return ""
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
@@ -97,7 +98,7 @@ func findData(ctx context.Context, l engine.Look, h etcdunit.Host) (conn.Info, e
 		return conn.Info{}, refuse(id, byHand, "%s is a symbolic link or a mount point", memberIn(real))
 	}
 	if p := h.Process; p != nil && p.Database.Inode != 0 {
-		db, err := pathstate.Of(l.Host.Stat(ctx, path.Join(real, "member/snap/db")))
+		db, err := pathstate.Of(l.Host.Stat(ctx, ondisk.DefaultDirs(real).Database()))
 		if err != nil {
 			return conn.Info{}, err
 		}

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // Request is the request of the verb data-dir-trial.
 type Request struct {
-	lineage.Dirs
+	ondisk.Dirs
 	Binary   string        `json:"binary"`
 	Commit   uint64        `json:"commit"`    // etcd has to apply the WAL up to this index
 	Timeout  time.Duration `json:"timeout"`   // for the copy and the start together

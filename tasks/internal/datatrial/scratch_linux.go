@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -39,7 +40,7 @@ func listData(dataDir, walDir string) (memberData, error) {
 	}
 	stat := info.Sys().(*syscall.Stat_t)
 	d.owner = syscall.Credential{Uid: stat.Uid, Gid: stat.Gid}
-	for name, dir := range map[string]string{"snap": filepath.Join(dataDir, "member/snap"), "wal": walDir} {
+	for name, dir := range map[string]string{"snap": ondisk.DefaultDirs(dataDir).SnapDir(), "wal": walDir} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return d, err

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // Find returns the database of a data directory, or of its directory member. The path of a file is returned as it is.
 // readMode follows symbolic links. name is what errors call the given path.
 func Find(given, name string, readMode func(path string) (fs.FileMode, error)) (file string, isInDataDir bool, err error) {
-	for _, below := range []string{"", "member/snap/db", "snap/db"} {
+	for _, below := range []string{"", ondisk.DatabaseFile, "snap/db"} {
 		file = path.Join(given, below)
 		mode, err := readMode(file)
 		switch {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -129,16 +130,16 @@ func (h *Host) listOpenFiles() (all []*openFile) {
 		all = append(all, o)
 	}
 	if p.Database.Inode != 0 {
-		add("database", p.Database, func(_ etcdunit.Start, dir string) string { return path.Join(dir, "member/snap/db") })
+		add("database", p.Database, func(_ etcdunit.Start, dir string) string { return ondisk.DefaultDirs(dir).Database() })
 	}
 	for i, f := range p.Logs {
 		if f.Inode != 0 && (f.Hidden || i == len(p.Logs)-1) {
 			add("WAL", f, func(s etcdunit.Start, dir string) string {
-				outside, _ := s.LogOutside(dir)
-				if !s.ShowsAll() && outside.Value == "" {
+				dirs := FindDirs(s, dir)
+				if !s.ShowsAll() && !dirs.HasSeparateWAL() {
 					return ""
 				}
-				return path.Join(cmp.Or(outside.Value, path.Join(dir, "member/wal")), path.Base(f.Path))
+				return path.Join(dirs.WAL, path.Base(f.Path))
 			})
 			break
 		}

@@ -1,10 +1,8 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"net"
-	"path"
 	"slices"
 	"time"
 
@@ -57,9 +55,8 @@ func ProbePeerPort(ctx context.Context, e *world.HostEvidence, dial func(context
 
 // FindOpenWAL returns the WAL directory of the etcd that the unit runs; "" if that is not known.
 func (h *Host) FindOpenWAL() string {
-	outside, why := h.Now.LogOutside(h.cluster.DataDir)
-	if h.IsStopped() || !h.Now.ShowsAll() || why != "" {
+	if h.IsStopped() || !ShowsWALDir(h.Now) {
 		return ""
 	}
-	return cmp.Or(outside.Value, path.Join(h.cluster.DataDir, "member/wal"))
+	return FindDirs(h.Now, h.cluster.DataDir).WAL
 }

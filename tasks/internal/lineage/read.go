@@ -3,35 +3,19 @@ package lineage
 import (
 	"context"
 	"fmt"
-	"path"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
-// Dirs is where a host has the data of its member.
-type Dirs struct {
-	Data string `json:"data"`
-	WAL  string `json:"wal"`
-}
-
-// FindDirs returns the directories of a member with these settings and this data directory.
-func FindDirs(start etcdunit.Start, dataDir string) Dirs {
-	outside, _ := start.LogOutside(dataDir) // a WAL that is not found proves nothing
-	if path.IsAbs(outside.Value) {
-		return Dirs{dataDir, path.Clean(outside.Value)}
-	}
-	return Dirs{dataDir, path.Join(dataDir, "member/wal")}
-}
-
 // Request is the request of the verb data-dir-excerpt, which answers with an Excerpt.
 type Request struct {
-	Dirs
+	ondisk.Dirs
 	// First and Last are the indexes of the wanted entries. If Last is 0, the end of the WAL is wanted.
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
@@ -39,7 +23,7 @@ type Request struct {
 
 // Compare compares the data on a host with the WALs of the voters that serve in c, the leader's first. It changes
 // nothing. Whatever cannot be read makes the result Unknown.
-func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Reader, dirs Dirs) Comparison {
+func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Reader, dirs ondisk.Dirs) Comparison {
 	own, err := readExcerpt(ctx, host, Request{Dirs: dirs})
 	if err != nil {
 		return unknown("its WAL could not be read (%v)", err)
@@ -104,7 +88,7 @@ func readCommitted(ctx context.Context, l engine.Look, voter world.Member, first
 	if h.Now.ShowsAll() && !h.Now.InContainer() {
 		start = h.Now
 	}
-	theirs, err := readExcerpt(ctx, r, Request{FindDirs(start, h.DataDir), first, last})
+	theirs, err := readExcerpt(ctx, r, Request{inspect.FindDirs(start, h.DataDir), first, last})
 	committed := max(theirs.Commit, voter.Applied)
 	return lists.Filter(theirs.Entries, func(e Entry) bool { return e.Index <= committed }), err
 }

@@ -1,5 +1,5 @@
-// Package ondisk parses the formats of etcd's files without etcd's server: protobuf messages, the records of a
-// log, and the pages of a database that is locked. It must not know hosts, nor what the contents mean for a cluster.
+// Package ondisk has the paths of etcd's files, and parses them without etcd's server: protobuf messages, the records of a
+// WAL, and the pages of a database that is locked. It must not know hosts, nor what the contents mean for a cluster.
 package ondisk
 
 import (

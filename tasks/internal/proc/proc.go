@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 //go:embed processes.sh
@@ -134,7 +135,7 @@ func (p Process) HostPath(file string) string {
 
 // DataDir returns the data directory whose database is open, as a path of the host; "" if that is not known.
 func (p Process) DataDir() string {
-	dir, ok := strings.CutSuffix(p.Database.Path, "/member/snap/db")
+	dir, ok := strings.CutSuffix(p.Database.Path, "/"+ondisk.DatabaseFile)
 	if !ok {
 		return ""
 	}

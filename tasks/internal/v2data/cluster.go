@@ -16,10 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
-	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // Confirmation is what an operator types to give up the v2 keys of a cluster.
@@ -88,12 +87,12 @@ type hostReading struct {
 	unread     string // why the data may have more keys
 }
 
-func readHost(ctx context.Context, l engine.Look, host string, read func(context.Context, conn.Reader, Dirs) (Content, error)) hostReading {
+func readHost(ctx context.Context, l engine.Look, host string, read func(context.Context, conn.Reader, ondisk.Dirs) (Content, error)) hostReading {
 	r, seen, err := inspect.ReadStart(ctx, l, host)
 	if r == nil { // without a unit, the data may still be in the inventory's directory
 		return hostReading{unread: host + ": " + err.Error()}
 	}
-	content, err := read(ctx, r, FindDirs(seen.Next, l.Cluster.On(host).DataDir))
+	content, err := read(ctx, r, inspect.FindDirs(seen.Next, l.Cluster.On(host).DataDir))
 	if err == nil || errors.Is(err, ErrNoData) {
 		return hostReading{keys: content.Keys, isComplete: err == nil}
 	}
@@ -102,11 +101,6 @@ func readHost(ctx context.Context, l engine.Look, host string, read func(context
 		return hostReading{keys: content.Keys}
 	}
 	return hostReading{keys: content.Keys, unread: host + ": " + err.Error()}
-}
-
-// FindDirs returns the directories of a member with these settings.
-func FindDirs(start etcdunit.Start, dataDir string) Dirs {
-	return Dirs{Data: dataDir, WAL: lineage.FindDirs(start, dataDir).WAL}
 }
 
 // readHosts returns the most keys that one of the hosts has. One complete reading makes up for all that have failed.

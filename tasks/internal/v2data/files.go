@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // listing has the paths of a member's raft snapshots and WAL files.
@@ -21,8 +22,8 @@ type listing struct {
 	snapshotsErr, segmentsErr error
 }
 
-func listFiles(ctx context.Context, r conn.Reader, dirs Dirs) listing {
-	snapshots := &conn.Glance{What: conn.ReadDir, Path: dirs.snapshots()}
+func listFiles(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) listing {
+	snapshots := &conn.Glance{What: conn.ReadDir, Path: dirs.SnapDir()}
 	segments := &conn.Glance{What: conn.ReadDir, Path: dirs.WAL}
 	conn.LookAt(ctx, r, snapshots, segments)
 	pathOf := func(i conn.Info) string { return i.Path }

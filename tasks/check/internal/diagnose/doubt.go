@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
@@ -50,7 +51,7 @@ func (j *judge) hasSuspiciousLoss(h *facts.Host) bool {
 // suggests that. Unless the loss is suspicious, another WAL or disk is mostly somebody's copy.
 func (j *judge) findDoubt(h *facts.Host, isSuspicious bool) *Obstacle {
 	otherWALs := lists.Filter(h.OtherWALs, func(dir string) bool {
-		isDefault := dir == path.Join(h.DataDir, "member/wal")
+		isDefault := dir == ondisk.DefaultDirs(h.DataDir).WAL
 		return isSuspicious || isDefault || j.anyHost(func(other *facts.Host) bool { return other.WALDir == dir })
 	})
 	cut := j.findCutHosts(h)

@@ -1,11 +1,11 @@
 package diagnose
 
 import (
-	"path"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
@@ -65,7 +65,7 @@ func (j *judge) classifyV2(h *facts.Host) recovery.V2 {
 		return recovery.NoV2Keys
 	}
 	isIntact := j.isOwnData(h) && h.Data.LogReadable && h.Data.Problem == "" && !h.Data.Removed
-	hasUsualWAL := h.WALDir == "" || h.WALDir == path.Join(h.DataDir, "member/wal")
+	hasUsualWAL := !ondisk.Dirs{Data: h.DataDir, WAL: h.WALDir}.HasSeparateWAL()
 	switch {
 	case !isIntact, !hasUsualWAL, !h.Supervisor().IsUnit, j.runsOtherCluster():
 		return recovery.V2Stranded

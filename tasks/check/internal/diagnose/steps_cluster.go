@@ -1,12 +1,12 @@
 package diagnose
 
 import (
-	"path"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
@@ -31,7 +31,7 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 		return j.newRestore(LosesWritesSinceRollback, source, append(vars, "even_if_healthy=true")...)
 	case j.HasQuorum():
 		h := j.Host(s.On[0].Member.Host)
-		vars = append(vars, "snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Name, "snapshot_from_data_dir=true", "even_if_healthy=true")
+		vars = append(vars, "snapshot="+ondisk.DefaultDirs(h.DataDir).Database(), "snapshot_on="+h.Name, "snapshot_from_data_dir=true", "even_if_healthy=true")
 		return j.newRecovery(LosesWritesSinceRollback, "restore-v3", vars...)
 	}
 	vars = append(vars, j.listChoicesOfData(s)...)

@@ -10,13 +10,15 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // readData reads log and database of a host; nil if that is not possible.
 func readData(ctx context.Context, r conn.Reader, h *hostReader) *snapshot.Holdings {
-	db, _ := r.Stat(ctx, path.Join(h.DataDir, "member/snap/db")) // one that is missing has no size
+	db, _ := r.Stat(ctx, ondisk.DefaultDirs(h.DataDir).Database()) // one that is missing has no size
 	for try := 1; ; try++ {
 		data, err := snapshot.ReadHoldings(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
 		if err != nil {
@@ -29,17 +31,17 @@ func readData(ctx context.Context, r conn.Reader, h *hostReader) *snapshot.Holdi
 }
 
 // findDirs returns the directories of the etcd that runs, or else of the next start.
-func (h *hostReader) findDirs() lineage.Dirs {
+func (h *hostReader) findDirs() ondisk.Dirs {
 	if now := h.seen.Now; now.ShowsAll() && !now.InContainer() {
-		return lineage.FindDirs(now, h.DataDir)
+		return inspect.FindDirs(now, h.DataDir)
 	}
-	return lineage.FindDirs(h.seen.BootSettings(), h.DataDir)
+	return inspect.FindDirs(h.seen.BootSettings(), h.DataDir)
 }
 
 // lacksWritesInLog reads the data of a leader, unless it has a raft snapshot. Until the first one, a new member
 // gets nothing but the log. A restored cluster has one from its beginning.
 func lacksWritesInLog(ctx context.Context, r conn.Reader, h *hostReader) bool {
-	files, err := r.ReadDir(ctx, path.Join(h.DataDir, "member/snap"))
+	files, err := r.ReadDir(ctx, ondisk.DefaultDirs(h.DataDir).SnapDir())
 	if err != nil || slices.ContainsFunc(files, func(f conn.Info) bool { return path.Ext(f.Path) == ".snap" }) {
 		return false
 	}

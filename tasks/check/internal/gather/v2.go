@@ -28,7 +28,7 @@ func (h *hostReader) readV2(ctx context.Context, r conn.Reader) {
 	if o := h.Outline(); o != nil && !v2data.MayHave(o.Version) {
 		return
 	}
-	content, _ := v2data.Read(ctx, r, v2data.Dirs{Data: h.DataDir, WAL: h.findDirs().WAL}) // keys in damaged data count too
+	content, _ := v2data.Read(ctx, r, h.findDirs()) // keys in damaged data count too
 	h.V2.Keys, h.V2.Refused = content.Keys, content.Refused
 	if content.Keys == 0 {
 		return

@@ -9,7 +9,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 // Host is one whose unit starts something.
@@ -33,10 +33,7 @@ type Host struct {
 
 // LogDir returns where etcd looks for its log.
 func (h Host) LogDir() string {
-	if log, _ := h.Start.LogOutside(h.DataDir); log.Value != "" {
-		return log.Value
-	}
-	return path.Join(h.DataDir, "member/wal")
+	return inspect.FindDirs(h.Start, h.DataDir).WAL
 }
 
 // query returns the lines that a script prints. In a sandbox, paths begin with $SANDBOX_ROOT.

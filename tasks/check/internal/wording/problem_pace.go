@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/pace"
 )
 
@@ -89,7 +89,7 @@ func (w Writer) describeSlowDisk(about string, p diagnose.DiskSlow) *Text {
 func (w Writer) adviseMove(host string) string {
 	h := w.Host(host)
 	isPlainUnit := h.WasRead() && h.Supervisor().IsUnit && !h.Start.InContainer
-	hasOwnWALDir := h.WALDir != "" && h.WALDir != path.Join(h.DataDir, "member/wal")
+	hasOwnWALDir := ondisk.Dirs{Data: h.DataDir, WAL: h.WALDir}.HasSeparateWAL()
 	return when(isPlainUnit && !hasOwnWALDir, " To move its data to another disk: "+advice.Run("move-data", "members="+host, "to=DIR")+".")
 }
 

@@ -32,7 +32,7 @@ const (
 	privatePeer     = "unix://localhost:1"
 	privateCluster  = privateName + "=" + privatePeer + ",absent=unix://localhost:2"
 	privateData     = "data"
-	privateDatabase = privateData + "/member/snap/db"
+	privateDatabase = privateData + "/" + ondisk.DatabaseFile
 	privateIndex    = 2 // a restore writes one entry for each member
 	privateTerm     = 1
 )
@@ -133,7 +133,7 @@ func appendRequests(dir string, requests [][]byte) (err error) {
 		return err
 	}
 	index, term := uint64(privateIndex), uint64(privateTerm)
-	w, err := wal.Open(zap.NewNop(), filepath.Join(dir, privateData, "member/wal"), &walpb.Snapshot{Index: new(index), Term: &term})
+	w, err := wal.Open(zap.NewNop(), ondisk.DefaultDirs(filepath.Join(dir, privateData)).WAL, &walpb.Snapshot{Index: new(index), Term: &term})
 	if err != nil {
 		return err
 	}

@@ -24,12 +24,11 @@ import (
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
@@ -213,17 +212,13 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	}
 	from, entries := log.from, log.entries
 	term, index := from.GetTerm(), from.GetIndex()
-	var ids etcdserverpb.Metadata
-	if err := proto.Unmarshal(log.metadata, &ids); err != nil {
-		return fmt.Errorf("the member's ID: %w", err)
-	}
-	if ids.GetNodeID() == 0 {
+	h.Member, h.Cluster = ondisk.ParseOwner(log.metadata)
+	if h.Member == "" {
 		return errors.New("it is empty")
 	}
 	if n := len(entries); n > 0 {
 		term, index = entries[n-1].term, entries[n-1].index
 	}
-	h.Member, h.Cluster = strconv.FormatUint(ids.GetNodeID(), 16), strconv.FormatUint(ids.GetClusterID(), 16)
 	h.Term, h.Index, h.Commit, h.LogReadable = term, index, log.commit, true
 	// etcd ignores a snapshot that its log does not record as committed. From 3.7 on, the record alone counts.
 	h.Snap = from.GetIndex()

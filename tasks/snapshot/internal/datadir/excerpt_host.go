@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -43,7 +44,7 @@ func ReadExcerpt(_ context.Context, root onhost.Root, q lineage.Request) (lineag
 		return x.Excerpt, nil
 	}
 	x.Entries = x.Entries[max(0, len(x.Entries)-excerptEntries):]
-	database := filepath.Join(root.Path(q.Data), "member/snap/db")
+	database := filepath.Join(root.Path(q.Data), ondisk.DatabaseFile)
 	if o := ReadOutline(database); o != nil {
 		x.Applied, x.Revision = o.Applied, o.Revision
 	} else {

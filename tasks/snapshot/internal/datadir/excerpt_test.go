@@ -14,13 +14,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // writeWAL writes records such as "e3/1" for an entry and "s3/1" for a raft snapshot, with index and term.
-func writeWAL(t *testing.T, records string, segment int64) lineage.Dirs {
+func writeWAL(t *testing.T, records string, segment int64) ondisk.Dirs {
 	defer func(size int64) { wal.SegmentSizeBytes = size }(wal.SegmentSizeBytes)
 	wal.SegmentSizeBytes = segment
-	dirs := lineage.Dirs{Data: t.TempDir(), WAL: filepath.Join(t.TempDir(), "wal")}
+	dirs := ondisk.Dirs{Data: t.TempDir(), WAL: filepath.Join(t.TempDir(), "wal")}
 	w, err := wal.Create(zap.NewNop(), dirs.WAL, nil)
 	if err != nil {
 		t.Fatal(err)
