@@ -32,6 +32,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/datamove"
 	"github.com/etcdplay/etcdplay/tasks/internal/keys"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/neighbour"
 	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 	"github.com/etcdplay/etcdplay/tasks/network"
 	"github.com/etcdplay/etcdplay/tasks/program"
@@ -71,6 +72,14 @@ func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return sys
 // AwaitDependents is for runs.Env.AwaitDependents.
 func AwaitDependents(ctx context.Context, l engine.Look) error {
 	return etcdunit.RunnerOf(l.Cluster.Unit).AwaitDependents(ctx, l.Host)
+}
+
+// NeighbourGuard is for runs.Env.GuardNeighbours. onlyClears reports whether the playbook neither configures nor starts a
+// member. Such a playbook may stop a stray cluster on a host that has no other etcd.
+func NeighbourGuard(onlyClears func() bool) func(context.Context, engine.Look, world.Cluster, *engine.Type, []string, []string) error {
+	return func(ctx context.Context, l engine.Look, c world.Cluster, t *engine.Type, units, paths []string) error {
+		return neighbour.Guard(ctx, l, c, neighbour.Change{Type: t, Units: units, Paths: paths, OnlyClears: onlyClears})
+	}
 }
 
 // StartProber is for runs.Env.Prober.

@@ -324,6 +324,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		plain, _ := predicted.UnmarkDeep()
 		return x.past.WithEarlierChange(repeat, predicted), x.verify(ctx, look, plain)
 	}
+	if err := x.guardNeighbours(ctx, look, planned); err != nil {
+		return cty.NilVal, err
+	}
 	if isDone, err := x.confirmSecondRun(ctx); err != nil {
 		return cty.NilVal, err
 	} else if isDone {

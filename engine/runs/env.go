@@ -37,6 +37,9 @@ type Env struct {
 	AwaitDependents func(ctx context.Context, l engine.Look) error
 	// SimpleTokens reports whether the restart of a member of a surveyed cluster logs clients out. It may be nil.
 	SimpleTokens func(ctx context.Context, l engine.Look, c world.Cluster) bool
+	// GuardNeighbours is asked before each change of a host, with the units and paths that the task names. It returns a
+	// *world.Refusal if they belong to a member of another cluster than c. It may be nil.
+	GuardNeighbours func(ctx context.Context, l engine.Look, c world.Cluster, t *engine.Type, units, paths []string) error
 	// Types are all task types, since the journal has only their names. Without them, no restart is proved.
 	Types []*engine.Type
 

@@ -95,7 +95,7 @@ func (env Env) containment() evaluate.Containment {
 func (env Env) forPlan() planner.Env {
 	return planner.Env{
 		Access: env.access(), Containment: env.containment(), Data: env.Data, SimpleTokens: env.SimpleTokens,
-		Prober: env.Prober, Report: env.reportObservation, AssumeDone: env.AssumeDone,
+		Prober: env.Prober, Report: env.reportObservation, AssumeDone: env.AssumeDone, GuardNeighbours: env.GuardNeighbours,
 	}
 }
 

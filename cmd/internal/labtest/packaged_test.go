@@ -21,8 +21,13 @@ func newPackagedLab(t *testing.T) packagedLab {
 		l.shell(host, "ln -sf /opt/etcd/etcd /usr/bin/etcd") // check warns of the version that Debian has
 	}
 	l.installed(3)
-	l.lab.lab("exec", l.dir, "sh", "-c", `cd "$0" && mkdir .ssh bin && cp "$1/id" .ssh/id_ed25519 && cp "$1/known_hosts" .ssh && ln -s "$2" bin/etcdplay`, l.files, l.dir, l.exe)
+	l.prepareOperator()
 	return l
+}
+
+// prepareOperator gives the operator an SSH key, and etcdplay in the path.
+func (l packagedLab) prepareOperator() {
+	l.lab.lab("exec", l.dir, "sh", "-c", `cd "$0" && mkdir .ssh bin && cp "$1/id" .ssh/id_ed25519 && cp "$1/known_hosts" .ssh && ln -s "$2" bin/etcdplay`, l.files, l.dir, l.exe)
 }
 
 // typeLine runs a line in the operator's shell, and returns what it has printed.

@@ -40,7 +40,8 @@ type Env struct {
 	// Report is called when the observation for an entry begins. It may set Say and Progress.
 	Report func(Entry, *engine.Look) (end func())
 
-	AssumeDone []string // see runs.Env
+	AssumeDone      []string       // see runs.Env
+	GuardNeighbours NeighbourGuard // may be nil
 }
 
 // planner is the state of one plan while it is made.

@@ -56,6 +56,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			w.plan.Entries = append(w.plan.Entries, *e)
 			return e.Results, nil
 		}
+		if err := w.planNeighbours(ctx, t, e, args, planned); err != nil {
+			return cty.NilVal, err
+		}
 		if err := w.planGuard(ctx, t, e, args, state); err != nil {
 			return cty.NilVal, err
 		}

@@ -50,6 +50,7 @@ func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at dis
 	if err != nil {
 		return nil, err
 	}
+	t.outsider = d.Outsider
 	t.naming = check.Naming{Init: words}
 	if _, err := ui.Site.FindInventory(&site.Target{}, ""); err == nil { // that one must stay
 		file := d.Name + ".hcl"

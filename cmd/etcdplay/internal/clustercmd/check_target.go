@@ -12,7 +12,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/discovery"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
@@ -37,6 +36,7 @@ type checkTarget struct {
 	backups      check.Backups
 	naming       check.Naming
 	renewalVars  []string            // see check.Options
+	outsider     string              // the same
 	trialTime    time.Duration       // the same
 	sampleTime   time.Duration       // the same
 	showSampling func(time.Duration) // the same
@@ -59,7 +59,7 @@ type checkTarget struct {
 // or that of the inventory, or the one that etcdctl would use. An inventory that was found,
 // and not named by a flag, is used only if the addresses belong to it.
 func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, args []string) (*checkTarget, error) {
-	switch at, err := discovery.ParseAddress(append(args, f.endpoints...)); {
+	switch at, err := parseHostAddress(append(args, f.endpoints...), f.login.unit); {
 	case err != nil:
 		return nil, err
 	case at != nil:

@@ -68,11 +68,13 @@ func (c *clientFlags) words() (words []string) {
 type loginFlags struct {
 	identities      []string
 	sudoPasswordEnv string
+	unit            string
 }
 
 func (l *loginFlags) addFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&l.identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
 	f.StringVar(&l.sudoPasswordEnv, "sudo-password-env", "", "environment `VARIABLE` with the password for sudo on the hosts")
+	f.StringVar(&l.unit, "unit", "", "with ssh://, the `UNIT` of the cluster, if the host has several")
 }
 
 // checkIdentities refuses a file that is too large for a key. The login reports all else.
@@ -89,6 +91,9 @@ func checkIdentities(files []string) error {
 func (l loginFlags) words() (words []string) {
 	for _, file := range l.identities {
 		words = append(words, "--identity", file)
+	}
+	if l.unit != "" {
+		words = append(words, "--unit", l.unit)
 	}
 	if l.sudoPasswordEnv != "" {
 		words = append(words, "--sudo-password-env", l.sudoPasswordEnv)

@@ -62,7 +62,7 @@ certificate stays there. A user who is not root needs sudo.`,
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(_ *cobra.Command, args []string) error {
 			d.Identities, d.SudoPasswordEnv = login.identities, login.sudoPasswordEnv
-			return printInventory(ui, append(args, endpoints...), client, d, skip)
+			return printInventory(ui, append(args, endpoints...), login.unit, client, d, skip)
 		},
 	}
 	f := cmd.Flags()
@@ -76,11 +76,11 @@ certificate stays there. A user who is not root needs sudo.`,
 }
 
 // printInventory prints an inventory of the cluster at these endpoints.
-func printInventory(ui *console.Console, endpoints []string, client clientFlags, d inventory.Draft, skip bool) error {
+func printInventory(ui *console.Console, endpoints []string, unit string, client clientFlags, d inventory.Draft, skip bool) error {
 	if i := slices.IndexFunc(endpoints, func(e string) bool { return strings.HasSuffix(e, ".hcl") }); i >= 0 {
 		return exit.Usagef("The inventory is printed. Redirect it to the file with >.", "%s is not the address of a member.", endpoints[i])
 	}
-	at, err := discovery.ParseAddress(endpoints)
+	at, err := parseHostAddress(endpoints, unit)
 	var members []memberAddress
 	switch {
 	case at != nil && skip:
@@ -213,15 +213,12 @@ func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Addres
 		noteUnread(ui, name, found.Unread[name])
 	}
 	noteOthers(ui, found)
+	if found.Outsider != "" {
+		ui.Notice("host-outside-cluster", "", fmt.Sprintf("%s has an etcd, but no member of cluster %s, which was found from there. "+
+			"Its data may be a copy. Jobs with this inventory change the original cluster, and not %[1]s.", found.Outsider, found.ID))
+	}
 	*d = found.Draft
 	return found.Pool, nil
-}
-
-// noteOthers says which etcd was chosen, if the first host has several clusters.
-func noteOthers(ui *console.Console, found *discovery.Cluster) {
-	if text := found.DescribeOthers(); text != "" {
-		ui.Notice("other-etcd", "", text)
-	}
 }
 
 func noteUnread(ui *console.Console, host string, why error) {
@@ -310,7 +307,8 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 	}
 	pool := newReadingPool(ui, specs)
 	var unread map[string]error
-	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindAmongNeighbours(pool, specs))
+	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindMember(pool, specs))
+	noteOthersOnHosts(ctx, ui, pool, specs, *d)
 	for _, spec := range specs {
 		if err := unread[spec.Name]; err != nil {
 			noteUnread(ui, spec.Name, err)

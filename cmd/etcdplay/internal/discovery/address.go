@@ -23,6 +23,7 @@ const (
 type Address struct {
 	User, Host string
 	port       int
+	Unit       string // of the member, if the operator has chosen among several
 }
 
 // target is the address as ProxyJump takes it.

@@ -37,11 +37,14 @@ type Cluster struct {
 	Unread map[string]error // why hosts are not in Draft.Found
 	// NotListed is why no member has listed the members, so that they are those in the data of the first host.
 	NotListed error
+	// Outsider is the first host if it has none of the members, as after a copy of a member's disk; else "".
+	Outsider string
 
 	address      Address
 	first        engine.HostSpec
 	installation engine.Installation   // of the first host
-	there        []engine.Installation // all on the first host; nil unless there was a reason to list them
+	there        []engine.Installation // all on the first host
+	isSilent     bool                  // the etcd of the first host has not answered
 	ambiguity    error                 // why none of these could be chosen, unless they are members of one cluster
 	certificate  clientcert.Found      // of the first host, if Draft.TLS is on the hosts
 	patience     time.Duration         // for the other hosts
@@ -168,7 +171,7 @@ func (d *Cluster) findMembers(ctx context.Context) error {
 		d.setMembers(c)
 		return nil
 	}
-	d.NotListed = err
+	d.NotListed, d.isSilent = err, true
 	data, _ := snapshot.ReadHoldings(ctx, host, d.installation.DataDir, "", true) // the first error says more
 	if data.Outline == nil || len(data.Outline.Members) == 0 {
 		return engine.Tag(fmt.Errorf("the members are not known: %w, and %s has no data in %s that lists them. Name the host of another member",

@@ -23,6 +23,7 @@ const nextRouteAfter = time.Second
 
 // observation is what was read on a host, by one route.
 type observation struct {
+	way         engine.HostSpec // zero for the first host
 	route       inventory.Route
 	found       engine.Installation
 	certificate clientcert.Found
@@ -40,7 +41,7 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 	if err != nil {
 		return nil, err
 	}
-	onFirst := d.findOnFirst(ctx)
+	onFirst := d.findOnFirst()
 	if d.ambiguity != nil && len(onFirst) < 2 {
 		return nil, d.ambiguity
 	}
@@ -54,8 +55,9 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 	for i, h := range plain {
 		_, isOnFirst := onFirst[i]
 		isUnplaced := locality.IsOwnName(h.Address) && !locality.IsOwnName(d.address.Host)
-		if !isOnFirst && !isUnplaced {
-			ways[i] = d.listWays(h, byName)
+		mayBeCopy := isOnFirst && len(onFirst) == 1 && d.mayBeCopyOf(ctx, h)
+		if (!isOnFirst || mayBeCopy) && !isUnplaced {
+			ways[i] = d.listWays(h, byName && !isOnFirst)
 			all = append(all, ways[i]...)
 		}
 	}
@@ -69,6 +71,11 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 		switch {
 		case isOnFirst:
 			seen[i] = observation{route: inventory.Route{Address: d.address.Host}, found: found, certificate: d.certificate, isFirst: true}
+			reading.Go(func() {
+				if original := d.findOriginal(limited, m, ways[i]); original != nil {
+					seen[i] = *original
+				}
+			})
 		case ways[i] == nil: // its peers can reach it only on their own machine
 			seen[i] = observation{route: inventory.Route{Address: d.address.Host}, err: errUnplaced, isFirst: true}
 		default:
@@ -76,6 +83,10 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 		}
 	}
 	reading.Wait()
+	d.Outsider = ""
+	if !d.hasMemberOnFirst(ctx, seen) {
+		d.Outsider = d.address.Host
+	}
 	d.keepObservations(plain, seen)
 	specs, err := listHosts(d.Draft)
 	if err != nil {
@@ -99,7 +110,7 @@ func (d *Cluster) listWays(h engine.HostSpec, byName bool) []engine.HostSpec {
 		named.Address = h.Name
 		ways = []engine.HostSpec{named, h}
 	}
-	h.Connection.ProxyJump = Address{d.User, d.address.Host, d.Port}.target()
+	h.Connection.ProxyJump = Address{User: d.User, Host: d.address.Host, port: d.Port}.target()
 	ways = append(ways, h)
 	for i := range ways {
 		if i > 0 || h.Name == d.first.Name {
@@ -148,8 +159,8 @@ func (d *Cluster) tryWays(ctx context.Context, m engine.MemberSpec, ways []engin
 }
 
 func (d *Cluster) readHost(ctx context.Context, m engine.MemberSpec, way engine.HostSpec) observation {
-	s := observation{route: inventory.Route{Address: way.Address, ProxyJump: way.Connection.ProxyJump}}
-	s.found, s.err = site.FindInstallation(d.Pool, "")(ctx, way)
+	s := observation{way: way, route: inventory.Route{Address: way.Address, ProxyJump: way.Connection.ProxyJump}}
+	s.found, s.err = site.FindMember(d.Pool, nil)(ctx, way)
 	if s.err == nil && s.found.HasMember() && !isSameMember(m, s.found.Member) && way.Address != HostOfURL(m.PeerURLs) {
 		s.err = fmt.Errorf("%s is the host of another member", way.Address)
 	}

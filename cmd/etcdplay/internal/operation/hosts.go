@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Env connects the engine to hosts and cluster. It has nobody to ask.
@@ -28,6 +29,7 @@ func (b *Binding) Env() runs.Env {
 		Data:     tasks.DataOf,
 
 		AwaitDependents: tasks.AwaitDependents,
+		GuardNeighbours: tasks.NeighbourGuard(func() bool { return findJob(b.Program) == etcdunit.NoJob }),
 		Contacts:        b.Hosts.Contacts,
 		Kept:            &b.Hosts.Kept,
 		Emit:            func(runs.Event) {},

@@ -3,15 +3,12 @@ package site
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
-	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -39,24 +36,6 @@ func FindInstallation(pool *hosts.Pool, unit string) Finder {
 			return engine.Installation{}, err
 		}
 		return etcdunit.FindInstallation(ctx, host, cmp.Or(spec.Unit, unit))
-	}
-}
-
-// FindAmongNeighbours is FindInstallation for hosts of which several may be one machine.
-func FindAmongNeighbours(pool *hosts.Pool, all []engine.HostSpec) Finder {
-	return func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
-		if len(locality.ListNeighbours(spec, all)) == 1 {
-			return FindInstallation(pool, "")(ctx, spec)
-		}
-		host, err := pool.HostForPlan(ctx, spec)
-		if err != nil {
-			return engine.Installation{}, err
-		}
-		there, err := etcdunit.ListInstallations(ctx, host)
-		if own := lists.Find(there, func(i engine.Installation) bool { return world.SharesAddress(i.Member.PeerURLs, spec.Member.PeerURLs) }); own != nil {
-			return *own, nil
-		}
-		return engine.Installation{}, cmp.Or(err, errors.New("no etcd on the host has the member's peer URL"))
 	}
 }
 
@@ -107,8 +86,12 @@ func ReadInstallations(ctx context.Context, specs []engine.HostSpec, later time.
 
 // ReadMembers returns how etcd is installed on the hosts of the members that answer in time.
 func ReadMembers(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory, c engine.Cluster) map[string]engine.Installation {
-	find := FindInstallation(pool, inv.StatedUnit(c.Name))
+	unit := inv.StatedUnit(c.Name)
 	found, _ := ReadInstallations(ctx, MemberHosts(c, inv.Hosts(c)), laterHosts, func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
+		find := FindInstallation(pool, unit)
+		if cmp.Or(spec.Unit, unit) == "" && inv.StatesPeerURLs(spec.Name) {
+			find = FindMember(pool, nil)
+		}
 		i, err := find(ctx, spec)
 		if i.Unit == "" && i.Manager == "" && cmp.Or(i.Member.Name, etcdflags.DefaultName) != spec.Member.Name && !world.SharesAddress(i.Member.PeerURLs, spec.Member.PeerURLs) {
 			return engine.Installation{}, err // any container on the host may run an etcd

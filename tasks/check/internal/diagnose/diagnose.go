@@ -56,6 +56,7 @@ type judge struct {
 // Judge finds what is wrong. The same facts always have the same diagnosis.
 func Judge(f facts.Facts) *Diagnosis {
 	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	isMistaken := j.judgeMistakenHosts()
 	j.noteReinstalled()
 	j.ID = j.findClusterID()
 	j.Status = j.findStatus()
@@ -101,11 +102,16 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.judgeTimers()
 	}
 	j.judgeDataDirs()
+	j.judgeNeighbours()
 	j.judgeRuns()
 	if f.Pace.IsWanted {
 		j.keepSpeedFindings()
 	}
+	j.judgeOutsider()
 	for _, found := range j.Findings {
+		if isMistaken {
+			found.takeRuns(func(Remedy) bool { return true })
+		}
 		j.addPreparations(found)
 		j.leaveToManager(found)
 		j.leaveSharedMachine(found)

@@ -40,6 +40,8 @@ type Host struct {
 	Incompatible          string // why etcdplay cannot run there, which a restore needs
 	Pod                   Pod
 
+	Neighbours Neighbours `json:",omitzero"`
+
 	// The exit that Failure quotes.
 	FailedAt         time.Time // when etcd logged Failure
 	FailureIsCurrent bool      // none of etcd's files has changed since that process began; read only if Examined

@@ -139,7 +139,7 @@ func (h *hostReader) readClues(ctx context.Context, r conn.Reader, isDisconnecte
 	})
 	h.LacksInodes = p.LacksInodes(ctx)
 	h.IdleDisks = p.ListIdleDisks(ctx)
-	h.OtherWALs = lists.Without(p.FindOtherLogs(ctx), h.listForeignWALs()...)
+	h.OtherWALs = lists.Without(h.withoutNeighbours(p.FindOtherLogs(ctx)), h.listForeignWALs()...)
 }
 
 // listForeignWALs returns the WAL directories that the etcd of another service or container has open. An etcd that was

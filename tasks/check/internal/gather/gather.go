@@ -49,6 +49,8 @@ type Options struct {
 	// FindWorking returns the run that works on the cluster, also from another machine. It may be nil, and
 	// is called only if members are missing.
 	FindWorking func(context.Context) *runs.Holder
+	// Outsider is the host from which the cluster was found, if that host has none of its members.
+	Outsider string
 	// HasHooks says that the inventory has hooks, which a run may have left unfinished.
 	HasHooks bool
 	// ReadTimers returns the timers that run playbooks on the cluster. It may be nil.
@@ -74,7 +76,7 @@ type Reading struct {
 // Begin asks all members and hosts at once. The error is only for credentials that cannot be read.
 func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*Reading, error) {
 	g := &Reading{look: l, options: o, Facts: facts.Facts{
-		Endpoints: endpoints, Client: l.Cluster, InventoryHosts: o.Hosts,
+		Endpoints: endpoints, Client: l.Cluster, InventoryHosts: o.Hosts, Outsider: o.Outsider,
 		Rejoining: o.Rejoining, RenewalVars: o.RenewalVars, Naming: o.Naming, Now: time.Now(),
 	}}
 	f := &g.Facts

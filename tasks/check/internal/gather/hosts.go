@@ -64,6 +64,7 @@ func (g *Reading) readHosts(ctx context.Context, l engine.Look) {
 				if first.Err() == nil {
 					trying.Go(func() { h.Reach = network.try(first, i) })
 				}
+				trying.Go(func() { h.Neighbours = readNeighbours(ctx, r, c) })
 				err = h.read(ctx, r, seen, c)
 				trying.Wait()
 			}

@@ -84,6 +84,6 @@ func (h *hostReader) readUnconfigured(ctx context.Context, r conn.Reader, dataDi
 	h.Unconfigured = true
 	h.Unmounted = cmp.Or(h.Unmounted, p.FindMissingMountOf(ctx, lists.Union([]string{p.DataDir}, usualDirs)))
 	h.IdleDisks = p.ListIdleDisks(ctx)
-	h.OtherWALs = lists.Without(lists.Union(h.OtherWALs, p.FindOtherLogs(ctx)), append(h.listForeignWALs(), h.WALDir)...)
+	h.OtherWALs = lists.Without(lists.Union(h.OtherWALs, h.withoutNeighbours(p.FindOtherLogs(ctx))), append(h.listForeignWALs(), h.WALDir)...)
 	h.WALDir = cmp.Or(h.WALDir, p.LogDir())
 }
