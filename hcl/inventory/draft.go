@@ -128,10 +128,13 @@ func (d Draft) Write() ([]byte, error) {
 		case !read && c.model != nil:
 			remark = fmt.Sprintf("# This host could not be read. Its settings follow those of %s.\n", c.model.host.Name)
 		}
+		if listed := d.Members[i].Name; d.isNameShared(listed) {
+			remark += fmt.Sprintf("# Several members are listed as %q. Names must be unique, so a new member on\n# this host gets the name %q.\n", listed, h.Member.Name)
+		}
 		if common {
 			h.Member.ServerTLS = nil
 		}
-		if own := describeMember(h, c, read || d.sharesMachine(h, hosts)); own+remark != "" {
+		if own := describeMember(h, c, read || d.sharesMachine(h, hosts), d.isNameShared(d.Members[i].Name)); own+remark != "" {
 			b.WriteString("\n" + remark + own)
 		}
 		b.WriteString("}\n")
@@ -260,12 +263,13 @@ func (d Draft) writeCluster(b *strings.Builder, c *cluster, hosts []engine.HostS
 }
 
 // describeMember returns the member block of a host; "" if it needs none. Unless it is to be
-// whole, or has a model, the block has only what differs from the defaults.
-func describeMember(h engine.HostSpec, c *cluster, whole bool) string {
+// whole, or has a model, the block has only what differs from the defaults. With statesName, it has
+// the name in any case, so that the name is not read from the host later.
+func describeMember(h engine.HostSpec, c *cluster, whole, statesName bool) string {
 	usual := defaultMember(h, c.spec)
 	m := h.Member
 	var own strings.Builder
-	if m.Name != usual.Name {
+	if statesName || m.Name != usual.Name {
 		writeAttribute(&own, "name", m.Name)
 	}
 	for _, list := range []struct {
@@ -323,15 +327,16 @@ func (d Draft) memberHosts() []engine.HostSpec {
 		h := engine.HostSpec{Name: m.Name, Member: m}
 		names := lists.Map(slices.Concat(m.PeerURLs, m.ClientURLs), locality.HostOf)
 		h.Address = cmp.Or(slices.Concat(slices.DeleteFunc(slices.Clone(names), locality.IsOwnName), names)...)
-		taken := slices.ContainsFunc(hosts, func(o engine.HostSpec) bool { return o.Name == m.Name })
-		if !nameForm.MatchString(m.Name) || taken || m.Name == Localhost {
+		if !nameForm.MatchString(m.Name) || d.isNameShared(m.Name) || m.Name == Localhost {
 			h.Name = strings.Trim(strings.ReplaceAll(h.Address, ":", "-"), "-")
 		}
 		if h.Name == Localhost { // which is the operator's machine
 			h.Name = fmt.Sprint("etcd-", len(hosts)+1)
 		}
+		h.Name = findFreeName(h.Name, lists.Map(hosts, func(o engine.HostSpec) string { return o.Name }))
 		hosts = append(hosts, h)
 	}
+	d.renameDuplicates(hosts)
 	return hosts
 }
 

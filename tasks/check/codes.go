@@ -42,7 +42,9 @@ var codes = []Code{
 	{"member-in-other-cluster", "A member runs on the data of another cluster.", "etcdMembersDown"},
 	{"member-not-started", "A member was added to the cluster and has never served. A voter counts toward the quorum as soon as it is added.", "etcdMembersDown"},
 	{"credentials-refused", "A member and etcdplay do not accept each other's certificate or credentials, so the state of the member is unknown.", ""},
-	{"data-ephemeral", "A stop or a reboot would delete the database or the WAL of a member: it is in a container without a bind mount or named volume, or in a temporary directory of the unit.", ""},
+	{"data-ephemeral", "A stop or a reboot would delete the database or the WAL of a member: it is in a container without a bind mount or named volume, " +
+		"in a temporary directory of the unit, in /tmp, or on a file system in memory such as tmpfs.", ""},
+	{"data-unused", "The cluster has never had a key, and a member's host has other etcd data that is not in use, as after a manual restore into the wrong directory.", ""},
 	{"certificate-unusable", "A certificate, key or CA file on a host keeps its member from starting, from reaching its peers or from serving clients. " +
 		"Open connections keep working, so the problem may show only after a restart.", ""},
 	{"authority-not-loaded", "A member has not been restarted since its trusted CA certificates were changed, so it may refuse new connections.", ""},

@@ -150,17 +150,23 @@ func TestEvidenceChoosesAdvice(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := withData(3)
 			c.change(&f)
-			r := judge(f.Facts)
-			said := strings.Join(lists.Map(r.Findings, func(f Finding) string {
-				return fmt.Sprint("needs ", f.Need, " ", f.Hosts, f.Cause, f.Cure, f.Commands, f.Remedies)
-			}), " ")
-			if !regexp.MustCompile(c.says).MatchString(said) || (c.not != "" && regexp.MustCompile(c.not).MatchString(said)) {
-				t.Errorf("got %s\nwant %q without %q", said, c.says, c.not)
-			}
-			if _, step, _ := r.ChooseRemedy(func(Remedy) bool { return false }); step.Playbook != c.step {
-				t.Errorf("got the step %q, want %q", step.Command, c.step)
-			}
+			f.wantAdvice(t, c.says, c.not, c.step)
 		})
+	}
+}
+
+// wantAdvice matches all findings with the regular expressions says and not, and compares the step that repair takes.
+func (f *fixture) wantAdvice(t *testing.T, says, not, playbook string) {
+	t.Helper()
+	r := judge(f.Facts)
+	said := strings.Join(lists.Map(r.Findings, func(f Finding) string {
+		return fmt.Sprint(f.Level, " ", f.Code, " needs ", f.Need, " ", f.Hosts, f.Cause, f.Cure, f.Commands, f.Remedies)
+	}), " ")
+	if !regexp.MustCompile(says).MatchString(said) || (not != "" && regexp.MustCompile(not).MatchString(said)) {
+		t.Errorf("got %s\nwant %q without %q", said, says, not)
+	}
+	if _, step, _ := r.ChooseRemedy(func(Remedy) bool { return false }); step.Playbook != playbook {
+		t.Errorf("got the step %q, want %q", step.Command, playbook)
 	}
 }
 

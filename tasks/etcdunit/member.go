@@ -1,6 +1,7 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -35,7 +36,20 @@ func (s Start) DataDirConflict(c engine.Cluster) string {
 	if data.Name != "" {
 		at = data.String()
 	}
-	return fmt.Sprintf("the data directory of etcd is %s (%s), but the inventory has data_dir = %q%s", data.Value, at, c.DataDir, readFrom(c, "data_dir"))
+	conflict := fmt.Sprintf("the data directory of etcd is %s (%s), but the inventory has data_dir = %q%s", data.Value, at, c.DataDir, readFrom(c, "data_dir"))
+	if lost := s.LostEnvFile(); lost != "" {
+		return "the unit's environment file " + lost + " does not exist; without it, " + conflict
+	}
+	return conflict
+}
+
+// LostEnvFile returns an environment file of the unit that does not exist, if the unit has no settings of a member
+// without that file; else "".
+func (s Start) LostEnvFile() string {
+	if s.HasMember() {
+		return ""
+	}
+	return cmp.Or(s.unit.MissingEnvFiles...)
 }
 
 // UserConflict says that etcd runs as another user than the one to whom playbooks give its

@@ -23,6 +23,7 @@ type atBoot struct {
 	Unread     bool     `json:"unread,omitempty"`      // its files have changed since systemd read them
 	Generated  bool     `json:"generated,omitempty"`   // a generator of systemd writes its unit file
 	Hidden     bool     `json:"hidden,omitempty"`      // a manifest of its pod is staged or parked
+	LostData   string   `json:"lost_data,omitempty"`   // why a boot would delete the data of its member
 }
 
 func readAtBoot(ctx context.Context, r conn.Reader, u conn.Unit) (atBoot, error) {
@@ -56,6 +57,12 @@ func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) 
 			help = "systemctl cannot enable a generated unit. Enable it in its source: " + advice.Run("start-member", "hosts="+host)
 		}
 		refuse("would not start at boot: it is "+b.NotEnabled, help)
+	}
+	if b.LostData != "" {
+		checks = append(checks, world.Check{
+			ID: "keeps-data", Text: fmt.Sprintf("a reboot of %s would delete the data of its member: %s", host, b.LostData),
+			Help: "move the data to a disk first: " + advice.Run("move-data", "to=/PATH", "members="+host),
+		})
 	}
 	if len(b.Lost) > 0 {
 		refuse("has settings that would be lost at a reboot: "+strings.Join(b.Lost, ", "), "move them to /etc/systemd/system, or remove them")

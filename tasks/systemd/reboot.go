@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/silence"
@@ -29,7 +30,7 @@ func Reboot() *engine.Type {
 	return engine.Define(engine.Spec[rebootArgs, rebootState, rebootResults]{
 		Name: "reboot",
 		Doc: "Reboots a host, and waits until it has a new boot ID and its etcd is active. For the member there, this is a " +
-			"restart, and is refused for the same reasons: see systemd_unit. It is also refused if etcd would not start at boot, and for the " +
+			"restart, and is refused for the same reasons: see systemd_unit. It is also refused if etcd would not start at boot, if its data is in memory or in /tmp, and for the " +
 			"machine that runs etcdplay. A resumed run does not reboot a second time. In a sandbox, only the sandbox's host " +
 			"is rebooted; if it has the file /boot/broken, it stays off.",
 		Example: `task "reboot" "host" {
@@ -98,6 +99,11 @@ func observeReboot(ctx context.Context, l engine.Look, a rebootArgs) (s rebootSt
 	member, err := observeMember(ctx, l, a.asRestart(s.Unit))
 	s.Etcd, s.process = member.unitState, member.Process
 	s.AtBoot.Hidden = s.Etcd.start.IsHiddenFromBoot()
+	if err != nil {
+		return s, err
+	}
+	dataDir, _ := s.Etcd.start.DataDir() // if the settings do not show it, the inventory does
+	s.AtBoot.LostData, err = inspect.WhyLostAtBoot(ctx, l.Host, s.Etcd.start, cmp.Or(dataDir.Value, l.Cluster.DataDir))
 	return s, err
 }
 

@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,6 +98,17 @@ func TestGuardStop(t *testing.T) {
 	} {
 		if got := c.process.guardStop(world.Verdict{}, "a", c.masks).OK(); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+func TestRebootKeepsData(t *testing.T) {
+	for lost, want := range map[string]bool{"": false, "it is on tmpfs": true} {
+		state := rebootState{Unit: "etcd.service", AtBoot: atBoot{LostData: lost}}
+		verdict := guardReboot("a", rebootArgs{AllowDowntime: true}, state, &world.World{})
+		got := slices.ContainsFunc(verdict.Checks, func(c world.Check) bool { return c.ID == "keeps-data" && !c.Holds })
+		if got != want {
+			t.Errorf("%q: got %+v", lost, verdict)
 		}
 	}
 }

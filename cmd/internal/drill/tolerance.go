@@ -10,6 +10,7 @@ import (
 var upkeep = append([]string{
 	"backup-old", "backup-small", "backups-unread", "database-fragmented", "even-voters", "initial-cluster-state-new", "no-compaction",
 	"recording-stopped", "recording-unusable",
+	"data-ephemeral", // the lab uses a tmpfs as a disk that can be filled
 }, circumstances...)
 
 // circumstances are the codes of warnings about a release of etcd, and about the busy machine of the test.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 //go:embed mounts.sh
@@ -79,8 +80,7 @@ func findLastingMount(ctx context.Context, r conn.Reader, dir string) (string, e
 
 // checkStorage refuses a file system that cannot keep data.
 func (m mount) checkStorage() error {
-	isInMemory := m["Type"] == "tmpfs" || m["Type"] == "ramfs" || strings.HasPrefix(m["Source"], "/dev/ram") || strings.HasPrefix(m["Source"], "/dev/zram")
-	if isInMemory {
+	if inspect.IsInMemory(m["Type"], m["Source"]) {
 		return refuse("mount-returns", "choose a directory on a disk", "%s is in memory (%s), so a reboot would delete the data", m.dir(), m["Type"])
 	}
 	if slices.Contains(strings.Split(m["Options"], ","), "ro") {

@@ -182,6 +182,8 @@ func (h *Host) compareFile(ctx context.Context, f *openFile) {
 	case !f.isAt(f.own): // the process sees other mounts than the host, so no path of the host proves anything
 	case isOther(f.now):
 		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
+	case isOther(f.next) && h.BootSettings().LostEnvFile() != "":
+		h.Abandoned = cmp.Or(h.Abandoned, fmt.Sprintf("the unit's environment file %s does not exist, so the next start would not find %s", h.BootSettings().LostEnvFile(), f.own.Path))
 	case isOther(f.next):
 		set, _ := h.BootSettings().Setting("wal-dir")
 		if f.what != "WAL" || set.Value == "" {

@@ -114,6 +114,7 @@ const (
 	RenewByManager
 	RenewByRotation
 	ReplaceTLSFiles
+	LoadCAFirst
 	RevertTLSFiles
 
 	// For how etcd is installed.

@@ -87,6 +87,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.judgeData()
 		j.judgeDatabase()
 		j.judgeHistory()
+		j.judgeUnusedData()
 		j.judgeVersions()
 		j.judgeNextStart()
 		j.judgeDifferences()

@@ -29,6 +29,7 @@ func (j *judge) judgeCertificates() {
 	for _, h := range j.Hosts {
 		j.judgeLoadedCAs(h)
 	}
+	j.judgeReplacedCA()
 	j.judgeTLSFiles()
 }
 

@@ -88,6 +88,7 @@ func (j *judge) judgeEphemeralData() {
 			j.addOn(Critical, "data-ephemeral", h, DataEphemeral{}).require(NeedDisk, h.Name)
 		}
 	}
+	j.judgeLostAtBoot()
 }
 
 // judgeDataDirs is for members that serve from another data directory than the inventory's. No playbook

@@ -27,10 +27,16 @@ func (j *judge) judgeInventory() {
 	var retired []string
 	for _, name := range j.listNonMembers() {
 		m := findMachine(j.state, world.Member{Host: name})
-		if m.Role == recovery.Retired {
+		h := j.Host(name)
+		candidates := j.listPossibleMembers(h)
+		switch {
+		case m.Role == recovery.Retired:
 			retired = append(retired, name)
-		} else {
-			j.judgeNonMember(m, j.Host(name))
+		case len(candidates) > 0 && m.Host == recovery.Usable:
+			f := j.addOn(Warning, "host-unread", h, MembershipUnknown{candidates}).require(NeedHost, name)
+			f.Passing = h.DataTimedOut
+		default:
+			j.judgeNonMember(m, h)
 		}
 	}
 	if len(retired) == 0 {
@@ -40,6 +46,15 @@ func (j *judge) judgeInventory() {
 	if !j.hasSuccessors() {
 		f.show(j.newRemedy(AddsVoter, "join-member", "new="+retired[0]))
 	}
+}
+
+// listPossibleMembers returns the members without a known host, if only the unread data on h could show whether one of
+// them is there.
+func (j *judge) listPossibleMembers(h *facts.Host) []world.Member {
+	if h.NoData || h.Data != nil {
+		return nil
+	}
+	return lists.Filter(j.members, func(m world.Member) bool { return m.Host == "" && !j.hasNeverServed(m) })
 }
 
 func (j *judge) judgeNonMember(m *recovery.Machine, h *facts.Host) {

@@ -59,6 +59,8 @@ func (j *judge) judgeRefused(m world.Member) {
 	case h.IsObserved() && j.hasDataFault(m) && j.HasQuorum():
 		f := j.add(Warning, "credentials-refused", j.LabelOf(m), MemberRefusesOnBadData{j.explain(m)})
 		j.adviseOn(f, findMachine(j.state, m))
+	case j.mayRefuseForOldCA(h):
+		j.add(Warning, "credentials-refused", j.LabelOf(m), MemberRefuses{m}).advise(LoadCAFirst)
 	default:
 		j.add(Warning, "credentials-refused", j.LabelOf(m), MemberRefuses{m})
 	}

@@ -49,7 +49,10 @@ func (j *judge) judgeSize() {
 
 // judgeLockedOut is for a cluster that refuses etcdplay. No playbook runs then, but the hosts show who is down.
 func (j *judge) judgeLockedOut() {
-	j.add(Warning, "credentials-refused", wholeCluster, LockedOut{})
+	lockedOut := j.add(Warning, "credentials-refused", wholeCluster, LockedOut{})
+	if j.anyHost(j.mayRefuseForOldCA) {
+		lockedOut.advise(LoadCAFirst)
+	}
 	for _, m := range j.members {
 		machine := findMachine(j.state, m)
 		if machine.Process != recovery.Stopped {

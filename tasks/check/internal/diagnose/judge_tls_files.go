@@ -74,3 +74,19 @@ func (j *judge) judgeLoadedCAs(h *facts.Host) {
 	}
 	j.addOn(Warning, "authority-not-loaded", h, CANotLoaded{}).offer(restart)
 }
+
+// mayRefuseForOldCA reports whether the member refuses etcdplay, and has not loaded CA files that are in order.
+func (j *judge) mayRefuseForOldCA(h *facts.Host) bool {
+	m := j.Cluster.OnHost(h.Name)
+	refuses := j.Status == RefusesAccess || (m != nil && m.Refused)
+	hasOtherFinding := h.HasCertificateProblems() || len(h.Certificates.Refuses) > 0 || j.explainsRefusal(j.PresentedOn(h.Name))
+	return refuses && h.Runs() && len(h.Certificates.Unloaded) > 0 && !hasOtherFinding
+}
+
+// judgeReplacedCA has one finding for all such members. No playbook restarts a member that it cannot ask.
+func (j *judge) judgeReplacedCA() {
+	hosts := j.hostsThat(j.mayRefuseForOldCA)
+	if len(hosts) > 0 {
+		j.addShared(Warning, "authority-not-loaded", hosts, CAReplaced{}).require(NeedCertificate, hosts...)
+	}
+}

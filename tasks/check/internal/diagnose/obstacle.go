@@ -161,6 +161,8 @@ func isPortTaken(h *facts.Host) bool {
 	switch {
 	case h.Listening == "":
 		return false
+	case h.LacksAddress(facts.AddressOf("tcp://"+h.Listening)) && !exitedOnTakenPort(h): // another machine, such as a load balancer
+		return false
 	case h.Loops: // the listener may have been etcd itself, between two exits
 		return exitedOnTakenPort(h)
 	case h.State == "deactivating" && h.Process != nil && h.OutsideUnit == "": // the unit's own etcd has not ended yet

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -34,16 +35,25 @@ type PeerFault struct {
 	facts.PeerProbe
 	ListensElsewhere bool         // the etcd on To has not opened that address and port
 	Lost             *LostAddress // nil unless To lacks the address of the URL
+	RejectedSource   netip.Addr   // valid if From connects from this address, and its peer certificate lacks it
 }
 
 // IsInListener reports whether another value of listen-peer-urls on To ends the fault.
 func (p PeerFault) IsInListener() bool { return p.ListensElsewhere || p.Result == facts.OtherScheme }
 
+// hostToFix returns the host on which the fault can be ended.
+func (p PeerFault) hostToFix() string {
+	if p.RejectedSource.IsValid() {
+		return p.From
+	}
+	return p.To
+}
+
 func (p PeerFault) need() Need {
 	switch {
 	case p.IsInListener(), p.Lost != nil:
 		return NeedSettings
-	case p.Result.IsAboutCertificate():
+	case p.Result.IsAboutCertificate(), p.RejectedSource.IsValid():
 		return NeedCertificate
 	}
 	return NeedNetwork
@@ -58,6 +68,27 @@ func (j *judge) listPeerFaults() (faults []PeerFault) {
 		}
 		if fault := j.explainProbe(p); fault != nil {
 			faults = append(faults, *fault)
+		}
+	}
+	return append(faults, lists.FlatMap(j.members, j.listRejectedBy)...)
+}
+
+// listRejectedBy returns the connections that a member rejects for their source address. Only its log shows these, because
+// a probe presents no certificate. A changed address and unusable TLS files have findings of their own.
+func (j *judge) listRejectedBy(to world.Member) (faults []PeerFault) {
+	if !j.Host(to.Host).Runs() {
+		return nil
+	}
+	for _, source := range j.Host(to.Host).Journal.RejectedSources {
+		owners := lists.Filter(j.members, func(m world.Member) bool { return slices.Contains(j.Host(m.Host).Addresses, source) })
+		if len(owners) != 1 { // as behind a NAT
+			continue
+		}
+		from := owners[0]
+		hasOwnFinding := j.hasMoved(from) || j.Host(from.Host).HasCertificateProblems()
+		if from.Host != to.Host && !hasOwnFinding {
+			probe := facts.PeerProbe{From: from.Host, To: to.Host, Result: facts.PeerAccepts}
+			faults = append(faults, PeerFault{PeerProbe: probe, RejectedSource: source})
 		}
 	}
 	return faults
@@ -147,7 +178,7 @@ func (j *judge) advisePeerFaults(f *Finding, faults []PeerFault) {
 }
 
 func listTargets(faults []PeerFault, fits func(PeerFault) bool) []string {
-	return lists.Union(lists.Map(lists.Filter(faults, fits), func(p PeerFault) string { return p.To }))
+	return lists.Union(lists.Map(lists.Filter(faults, fits), PeerFault.hostToFix))
 }
 
 // canResetListeners reports whether change-address would let these hosts listen at their listed peer URLs.

@@ -98,6 +98,8 @@ type (
 		Blocked *Down  // why it cannot join
 		OtherID string // the cluster of its data, if that may be the right one
 	}
+	// MembershipUnknown is a host whose unread data may be that of a member with another peer URL.
+	MembershipUnknown struct{ Candidates []world.Member }
 	// HostsRetired are among the inventory's members, but etcd was stopped there on purpose.
 	HostsRetired struct{ Replaced bool }
 	// PeersDisconnected answer, and do not reach each other.
@@ -178,6 +180,10 @@ type (
 	ForcesNewCluster struct{}
 	// DataEphemeral would not survive a stop.
 	DataEphemeral struct{}
+	// DataLostAtBoot would survive a stop, but no reboot.
+	DataLostAtBoot struct{}
+	// DataUnused is other data directories on the hosts of a cluster that has never had a key.
+	DataUnused struct{}
 	// DataDeleted is a member that serves from files that were deleted or moved.
 	DataDeleted struct{}
 	// DataDirDiffers between the settings and the inventory.
@@ -245,6 +251,8 @@ type (
 	TLSFilesUnusable struct{ ByHost map[string][]string }
 	// CANotLoaded is a member that was started before its CA file changed.
 	CANotLoaded struct{}
+	// CAReplaced is such members that refuse etcdplay.
+	CAReplaced struct{}
 	// TLSPartlyEnabled has the members for which a step of enable-tls is left.
 	TLSPartlyEnabled struct{ PlainClients, PlainPeers, StalePeerURLs, StaleEndpoints []string }
 	// HTTPPartlyClosed has the members that still serve http.

@@ -89,7 +89,8 @@ func (j *judge) findStall(h *facts.Host) *Obstacle {
 	}
 	awaitsElection := m.Version != "" && !j.HasQuorum()
 	lacksPeers := j.isCutOff(h) || (!j.HasQuorum() && slices.ContainsFunc(j.members, j.cannotBeReached))
-	hasFault := m.Refused || awaitsElection || lacksPeers // which explains more than a shortage that may be usual there
+	rejectsPeers := len(h.Journal.RejectedSources) > 0
+	hasFault := m.Refused || awaitsElection || lacksPeers || rejectsPeers // which explains more than a shortage that may be usual there
 	lossy := j.listDroppingPeers(h.Name)
 	switch {
 	case a.LockedBy.PID != 0:

@@ -75,11 +75,14 @@ type Host struct {
 	OtherDataDir    string // how the settings differ from the inventory in the data directory
 	LeftData        bool   // they differ, and the inventory's data directory has data
 	Ephemeral       string // why a stop would delete the data
+	LostAtBoot      string `json:",omitempty"` // why a reboot would delete the data
 	Lost            string // which of the files that etcd has open are gone
 	Abandoned       string // how the next start would use another directory than the etcd that runs
 	Denied          string // why the next start could not open the data
 	Displaced       bool   // other files are now where etcd has opened its own
 	WALLacksWrites  bool   // see snapshot.Holdings; read only of the leader, and only if there is a reason
+
+	UnusedData []UnusedData `json:",omitempty"` // read only if the cluster has never had a key
 
 	// TLS and the network.
 	Certificates   etcd.CertificateProblems
@@ -99,6 +102,7 @@ type Host struct {
 	// except that a disconnected host also has Journal, BrokenCommand, Addresses and MayDial.
 	Examined bool
 	Evidence
+	DataTimedOut  bool `json:",omitempty"` // Data is nil because reading it took too long
 	V2            V2
 	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
 	Trial         datatrial.Result   // see NeedsTrial
@@ -115,6 +119,12 @@ type Host struct {
 	LacksInodes   bool
 	Addresses     []netip.Addr `json:",omitempty"` // of its network interfaces; nil if they are not known
 	MayDial       bool         // sshd lets etcdplay connect from there, so Unreached can be trusted
+}
+
+// UnusedData is a data directory that no etcd has open, and that may have keys.
+type UnusedData struct {
+	Dir      string
+	Revision int64 // 0 if its database was not read
 }
 
 // V2 is what a host has of the v2 API. The last three fields are read only if it has keys.
@@ -172,6 +182,7 @@ type Start struct {
 	PeerListenersKnown bool
 	PeerCertFile       string
 	HasClientCA        bool
+	LostEnvFile        string `json:",omitempty"` // see etcdunit.Start.LostEnvFile
 }
 
 // Setting is the value of a flag, with secrets masked.
@@ -226,6 +237,9 @@ type Journal struct {
 	// Worked and Untried are Served and Changed without the starts that have failed right after they began to serve.
 	Worked  time.Time
 	Untried []string
+
+	// RejectedSources are addresses from which peers connect, and which their certificates lack.
+	RejectedSources []netip.Addr `json:",omitempty"`
 }
 
 // IsObserved is false for the empty Host that stands for a name outside the inventory's members.

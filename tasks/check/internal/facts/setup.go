@@ -12,10 +12,16 @@ type Setup map[string]Item
 
 // Item is one part of a Setup.
 type Item struct {
-	Value string // only to be compared; in Facts, a number stands for each value
-	Text  string // with its place, and without secrets
-	Shown string // the value of a flag, without secrets
-	File  string // "" if it is not known
+	Value   string // only to be compared; in Facts, a number stands for each value
+	Literal string `json:",omitempty"` // the same before the names of the host were taken out
+	Text    string // with its place, and without secrets
+	Shown   string // the value of a flag, without secrets
+	File    string // "" if it is not known
+}
+
+// matches reports whether another host has the same. A value may contain the name of its host by chance, as /opt/etcd3 does.
+func (i Item) matches(other Item) bool {
+	return i.Value == other.Value || (i.Literal != "" && i.Literal == other.Value)
 }
 
 // MountItem is the name of the Item for the file system of the WAL.
@@ -28,7 +34,7 @@ func (s Setup) Compare(others []Setup) (has, lacks []string) {
 		return nil, nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if !slices.ContainsFunc(others, func(o Setup) bool { return o[name].Value == s[name].Value }) {
+		if !slices.ContainsFunc(others, func(o Setup) bool { return s[name].matches(o[name]) }) {
 			has = append(has, s[name].Text)
 		}
 	}
@@ -43,7 +49,7 @@ func (s Setup) Compare(others []Setup) (has, lacks []string) {
 // HasOtherPlace reports whether there are others, and something that says where the data is differs from each of them.
 func (s Setup) HasOtherPlace(others []Setup) bool {
 	return s != nil && len(others) > 0 && slices.ContainsFunc([]string{MountItem, "--data-dir", "--wal-dir", "--name", "WorkingDirectory"}, func(name string) bool {
-		return !slices.ContainsFunc(others, func(o Setup) bool { return o[name].Value == s[name].Value })
+		return !slices.ContainsFunc(others, func(o Setup) bool { return s[name].matches(o[name]) })
 	})
 }
 

@@ -26,7 +26,7 @@ const (
 	mostPageBytes = 3 << 30
 )
 
-// examineHosts takes the closer look. In a healthy cluster, it reads at most the WAL of the leader.
+// examineHosts takes the closer look. In a healthy cluster with keys, it reads at most the WAL of the leader.
 func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
 	defer cancel()
@@ -36,8 +36,9 @@ func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 	needsSetups := focus.AllHosts || len(focus.Disconnected) > 0 || slices.ContainsFunc(g.hosts, isDown)
 	for _, h := range g.hosts {
 		needsWAL := !isDown(h) && g.needsWALOf(*g.Facts.ServingOn(h.Name))
+		mayMissData := !isDown(h) && h.DataDir != "" && g.isClusterEmpty()
 		canProbe := h.WasRead() && h.Manager == "" && h.Start.Known
-		if !canProbe || (!needsSetups && !needsWAL) {
+		if !canProbe || (!needsSetups && !needsWAL && !mayMissData) {
 			continue
 		}
 		r, err := g.look.At(ctx, h.Name)
@@ -51,6 +52,9 @@ func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 		}
 		if needsWAL && h.DataDir != "" {
 			all.Go(func() { h.WALLacksWrites = lacksWritesInLog(ctx, r, h) })
+		}
+		if mayMissData {
+			all.Go(func() { h.UnusedData = g.findUnusedData(ctx, r, h) })
 		}
 		if h.Examined && h.DataDir != "" {
 			all.Go(func() { h.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) }) // an error proves nothing
@@ -89,6 +93,7 @@ func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader)
 	all.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readPermissions(ctx, r) }) })
 	if !g.options.SkipData {
 		h.Data = readData(ctx, r, h)
+		h.DataTimedOut = h.Data == nil && ctx.Err() != nil
 		all.Go(func() { h.readV2(ctx, r) })
 		h.Forked = h.isForked(ctx, g.look, g.Facts.Cluster)
 		h.Lineage = h.compareHistory(ctx, g.look, g.Facts.Cluster, r)

@@ -76,16 +76,17 @@ func (g *Reading) readHosts(ctx context.Context, l engine.Look) {
 	all.Wait()
 }
 
-// ReadEphemeral reads only whether a stop would delete the data on these hosts.
+// ReadEphemeral reads only whether a stop or a reboot would delete the data on these hosts.
 func ReadEphemeral(ctx context.Context, l engine.Look, hosts []string) []*facts.Host {
 	ctx, cancel := context.WithTimeout(ctx, 2*hostTimeout)
 	defer cancel()
 	return lists.MapParallel(hosts, func(host string) *facts.Host {
-		_, seen, err := inspectHost(ctx, ctx, l, host, l.Cluster.On(host))
+		r, seen, err := inspectHost(ctx, ctx, l, host, l.Cluster.On(host))
 		if err != nil {
 			return &facts.Host{Name: host, Why: describeUnread(host, err)}
 		}
-		return &facts.Host{Name: host, Ephemeral: seen.Ephemeral}
+		lostAtBoot, err := inspect.WhyLostAtBoot(ctx, r, seen.BootSettings(), seen.DataDir)
+		return &facts.Host{Name: host, Why: describeUnread(host, err), Ephemeral: seen.Ephemeral, LostAtBoot: lostAtBoot}
 	})
 }
 
@@ -186,6 +187,11 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 			free, noSpace = r.FreeBytes(ctx, h.DataDir)
 			h.Free = int64(free)
 			h.FreeKnown = noSpace == nil
+		})
+		reading.Go(func() {
+			h.runProbes(ctx, r, func(r conn.Reader) {
+				h.LostAtBoot, _ = inspect.WhyLostAtBoot(ctx, r, seen.BootSettings(), h.DataDir) // runProbes notes a missing answer
+			})
 		})
 	}
 	err := h.readUnit(ctx, r, seen)

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -115,7 +116,7 @@ func dialMembers(ctx context.Context, r conn.Reader, unit string, hosts []engine
 	accepting := lists.MapParallel(hosts, func(h engine.HostSpec) string {
 		urls := h.Member.PeerURLs
 		if h.Name == r.Name() {
-			urls = inspect.URLsOnHost(unit, slices.Concat(urls, h.Member.ClientURLs))
+			urls = inspect.URLsOnHost(unit, slices.Concat(urls, listDirectClientURLs(h, hosts)))
 		}
 		address, _, _ := inspect.FindListener(ctx, r.Dial, urls, timeout) // only a plan gets an error
 		return address
@@ -128,6 +129,17 @@ func dialMembers(ctx context.Context, r conn.Reader, unit string, hosts []engine
 		}
 	}
 	return listening, unreached
+}
+
+// listDirectClientURLs leaves out the client URLs of a host that may be those of a load balancer: a URL that another member
+// advertises too, and a DNS name that the host is not known by. The diagnosis compares IP addresses with those of the host.
+func listDirectClientURLs(h engine.HostSpec, hosts []engine.HostSpec) []string {
+	ownNames := append(lists.Map(h.Member.PeerURLs, locality.HostOf), h.Name, h.Address)
+	return lists.Filter(h.Member.ClientURLs, func(u string) bool {
+		isShared := lists.Count(hosts, func(other engine.HostSpec) bool { return slices.Contains(other.Member.ClientURLs, u) }) > 1
+		mayBeOwn := facts.AddressOf(u).IsValid() || slices.Contains(ownNames, locality.HostOf(u))
+		return locality.IsOwnURL(u) || (mayBeOwn && !isShared)
+	})
 }
 
 // mayDial reports whether a connection from a host to one of its own URLs gets as far as that port.

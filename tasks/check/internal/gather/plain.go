@@ -39,6 +39,7 @@ func noteStart(h *facts.Host, start etcdunit.Start) {
 		PeerListenersKnown: unclear == "" && start.ShowsAll(),
 		PeerCertFile:       start.Value("peer-cert-file"),
 		HasClientCA:        start.Value("trusted-ca-file") != "",
+		LostEnvFile:        start.LostEnvFile(),
 	}
 	h.ForcesNew, _ = start.ForcesNewCluster()
 	h.Alone = !strings.Contains(start.Value("initial-cluster"), ",")
@@ -98,10 +99,12 @@ func hideSetupValues(hosts []*facts.Host) {
 	for _, h := range hosts {
 		for _, name := range slices.Sorted(maps.Keys(h.Setup)) {
 			item := h.Setup[name]
-			if _, known := numbers[item.Value]; !known {
-				numbers[item.Value] = strconv.Itoa(len(numbers))
+			for _, value := range []*string{&item.Value, &item.Literal} {
+				if _, known := numbers[*value]; !known {
+					numbers[*value] = strconv.Itoa(len(numbers))
+				}
+				*value = numbers[*value]
 			}
-			item.Value = numbers[item.Value]
 			h.Setup[name] = item
 		}
 	}

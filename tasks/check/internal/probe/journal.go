@@ -31,7 +31,9 @@ func (h Host) ReadHistory(ctx context.Context) (found facts.Journal) {
 			found.Served = e.Time
 		}
 	}
-	found.Errors = listErrors(dropEarlierStarts(entries, h.Unit.InvocationID), h.readEnd(ctx))
+	current, end := dropEarlierStarts(entries, h.Unit.InvocationID), h.readEnd(ctx)
+	found.Errors = listErrors(current, end)
+	found.RejectedSources = etcdlog.ListRejectedSources(current, end)
 	found.Result, found.Changed = h.readResult(ctx), h.listChanged(ctx, found.Served)
 	found.Worked, found.Untried = etcdlog.FindLastGoodStart(entries), found.Changed
 	if !found.Worked.Equal(found.Served) {

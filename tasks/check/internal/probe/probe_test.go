@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -177,5 +178,30 @@ func TestErrorsAreOfThisStart(t *testing.T) {
 	}, "b"), time.Time{})
 	if want := []string{"etcdmain: no thread", "probe: proxy 2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNameInSharedValue(t *testing.T) {
+	read := func(name string) facts.Setup {
+		h := newHost(t, "etcd.service", "[Service]\nWorkingDirectory=/opt/etcd3\n")
+		h.Names = []string{name}
+		return h.ReadSetup(t.Context())
+	}
+	has, _ := read("etcd3").Compare([]facts.Setup{read("etcd1")})
+	if len(has) > 0 {
+		t.Errorf("got the differences %q between equal hosts", has)
+	}
+}
+
+func TestLostEnvFileIsNamed(t *testing.T) {
+	h := newHost(t, "etcd.service", "[Service]\n")
+	h.Unit.ExecStart, h.Unit.EnvironmentFiles = [][]string{{"/nowhere/etcd", "--data-dir=/other"}}, []string{"/etc/etcd.env"}
+	for env, want := range map[string]bool{"A=b": true, "ETCD_INITIAL_CLUSTER=a=http://10.0.0.1:2380": false} {
+		h.Unit.Environment = []string{env}
+		start, err := etcdunit.Read(t.Context(), h.Reader, h.Unit)
+		conflict := start.DataDirConflict(engine.Cluster{DataDir: h.DataDir})
+		if err != nil || strings.Contains(conflict, "/etc/etcd.env does not exist") != want {
+			t.Errorf("with %s: got %q, %v", env, conflict, err)
+		}
 	}
 }

@@ -102,7 +102,7 @@ func (h Host) ReadSetup(ctx context.Context) facts.Setup {
 		s["--"+flag] = facts.Item{Value: value, Text: set.String(), Shown: set.Value, File: file}
 	}
 	if version, _, _ := h.Start.Version(ctx, h.Reader, nil); version != "" {
-		s["binary that reports its version"] = facts.Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}
+		s["binary that reports its version"] = facts.Item{Value: h.Start.Program() + " v" + version, Text: "etcd " + version + " in " + h.Start.Program()}
 	}
 	for _, line := range h.query(ctx, nearest+`findmnt -rno TARGET,FSTYPE -T "$d" | tail -n 1`, h.LogDir()) {
 		target, kind, _ := strings.Cut(line, " ")
@@ -110,7 +110,7 @@ func (h Host) ReadSetup(ctx context.Context) facts.Setup {
 	}
 	maps.DeleteFunc(s, func(name string, _ facts.Item) bool { return slices.Contains(unlike, name) })
 	for name, item := range s {
-		s[name] = facts.Item{Value: hideNames(item.Value, h.Names), Text: secret.Mask(item.Text), Shown: secret.Mask(item.Shown), File: item.File}
+		s[name] = facts.Item{Value: hideNames(item.Value, h.Names), Literal: item.Value, Text: secret.Mask(item.Text), Shown: secret.Mask(item.Shown), File: item.File}
 	}
 	return s
 }

@@ -84,6 +84,15 @@ func (w Writer) startByHand(host string) []string {
 	return nil
 }
 
+// startWithoutWaiting is startByHand for a member that gets no quorum until others are restarted too.
+func (w Writer) startWithoutWaiting(host string) []string {
+	h := w.Host(host)
+	if w.isSandbox(host) || !h.Supervisor().IsUnit {
+		return w.startByHand(host)
+	}
+	return []string{w.onHost(host, "systemctl", "restart", h.Unit, "--no-block")}
+}
+
 // powerOn returns the command that starts a host. Only a sandbox has one.
 func (w Writer) powerOn(host string) []string {
 	if !w.isSandbox(host) {

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -77,16 +78,17 @@ var cures = map[diagnose.CureKind]string{
 	diagnose.Compact:     "Compact the history and defragment the members.",
 	diagnose.DeleteKeys:  "Delete keys that are not needed. The playbook free-space lists the largest prefixes.",
 
+	diagnose.LoadCAFirst:     "A CA file has changed since etcd was started, which may be the cause: see the finding about that file.",
 	diagnose.RenewByRotation: "Rotate the CA, which also renews the certificates.",
 	diagnose.ReplaceTLSFiles: "Put the right certificates and keys into these files before a member restarts. " +
 		"etcd reads them for each new connection, but reads the CA file only at startup." + previousFiles,
-	diagnose.RevertTLSFiles: "Put the previous certificates back, and restart the members one at a time, so that they trust the new CA. Install the new certificates after that." + previousFiles,
+	diagnose.RevertTLSFiles: "Put the previous certificates back, and restart the members one at a time, so that they trust the new CA. Install the new certificates after that. " +
+		"If the previous certificates are gone, and all hosts have the new files, restart etcd on all hosts instead." + previousFiles,
 
 	diagnose.RestoreUnitFile: "Put the unit file back before the host reboots.",
 	diagnose.NameOtherUnit:   "Playbooks cannot stop or start this process. If a systemd unit runs it, set unit in the inventory to that unit.",
 	diagnose.MoveIntoUnit: "Stopping the unit does not stop this process, and starting the unit fails. " +
 		"Stop the process and start the unit, on one host at a time, or correct the unit in the inventory.",
-	diagnose.ChooseDataDir:       cureAbandoned,
 	diagnose.CorrectBeforeReboot: cureBeforeReboot,
 	diagnose.CorrectBeforeRepair: "A replacement or a restore would be refused. Correct that while the cluster is healthy.",
 	diagnose.AddListener:         "If other machines need to connect, add that address to the setting, and restart the member.",
@@ -101,6 +103,8 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 	switch c.Kind {
 	case diagnose.FixObstacle:
 		return w.describeObstacle(c.Obstacle).Cure
+	case diagnose.ChooseDataDir:
+		return strings.Join(lists.Union(lists.Map(f.Names, func(host string) string { return cureSettings(w.Host(host), cureAbandoned) })), " ")
 	case diagnose.CorrectThenStart:
 		return w.describeBlames(c.Blames)
 	case diagnose.FixUnderManager:
@@ -159,6 +163,14 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 			when(f.Need != "", " The command repair accepts the same --var flags, and continues until the cluster is healthy.")
 	}
 	return cmp.Or(cures[c.Kind], usual)
+}
+
+// cureSettings returns usual, unless the settings on the host are wrong because their file is gone.
+func cureSettings(h *facts.Host, usual string) string {
+	if h.Start.LostEnvFile == "" {
+		return usual
+	}
+	return "Restore " + h.Start.LostEnvFile + " with the member's settings before etcd starts again."
 }
 
 // afterCure returns what some problems add to any cure.

@@ -73,9 +73,9 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 	case diagnose.SettingsInvalid:
 		return say(strings.Join(h.Settings, "; "), "Correct that setting.")
 	case diagnose.OtherDataDir:
-		return say(h.OtherDataDir, cureDataDir)
+		return say(h.OtherDataDir, cureSettings(h, cureDataDir))
 	case diagnose.DataDirAbandoned:
-		return say(h.Abandoned, cureAbandoned)
+		return say(h.Abandoned, cureSettings(h, cureAbandoned))
 	case diagnose.AddressLost:
 		return w.describeUnbound(o)
 	case diagnose.PortTaken:

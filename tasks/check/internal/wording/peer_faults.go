@@ -14,11 +14,16 @@ import (
 
 // describePeerFaults returns a sentence for each URL and cause, each after a space.
 func (w Writer) describePeerFaults(faults []diagnose.PeerFault) string {
-	var all groups
+	var all, rejected groups
 	for _, p := range faults {
+		if p.RejectedSource.IsValid() {
+			rejected.add(w.describePeerFault(p).Cause, p.To)
+			continue
+		}
 		all.add(fmt.Sprintf("%s at %s: %s", p.To, p.URL, w.describePeerFault(p).Cause), p.From)
 	}
-	return strings.Join(all.format(" %s cannot connect to %s.", prose.List), "")
+	return strings.Join(all.format(" %s cannot connect to %s.", prose.List), "") +
+		strings.Join(rejected.format(" etcd on %s rejects %s.", prose.List), "")
 }
 
 func (w Writer) describePeerFixes(f *diagnose.Finding) string {
@@ -53,6 +58,9 @@ func (w Writer) describePeerFault(p diagnose.PeerFault) *Text {
 	fixCertificate := "Give " + p.To + " a valid peer certificate for " + u.Hostname() + ", from the CA in the other members' peer-trusted-ca-file. " +
 		"If that changes a setting or a CA file, restart etcd on that host."
 	switch {
+	case p.RejectedSource.IsValid():
+		return say(fmt.Sprintf("%s, whose peer certificate lacks its source address %s", p.From, p.RejectedSource),
+			"Correct the routes, so that each host connects from the address in its peer URL, or add the source addresses to the peer certificates."+reconnects)
 	case p.Lost != nil:
 		return say(describeLostAddress(p.Lost), w.describeInventoryEdit(p.Lost))
 	case p.ListensElsewhere:

@@ -28,10 +28,19 @@ func (w Writer) hostProblem(f *diagnose.Finding) *Text {
 		return say(fmt.Sprintf("On %s, %s. A stop or a reboot would delete the data.", h.Name, h.Ephemeral),
 			"Do not stop etcd there yet. Take a backup, and give etcd a persistent data directory, such as a bind mount for its container. "+
 				"Then stop and replace one member at a time. A cluster of one or two members has to be restored from the backup instead.")
+	case diagnose.DataLostAtBoot:
+		var reasons groups
+		for _, host := range f.Names {
+			reasons.add(w.Host(host).LostAtBoot, host)
+		}
+		return say(strings.Join(reasons.format("On %s, %s.", prose.List), " ")+" A reboot or a power cut would delete the data.",
+			"Take a backup, and move the data to a disk before the next reboot.")
+	case diagnose.DataUnused:
+		return w.describeUnusedData(f.Names)
 	case diagnose.DataDeleted:
 		return say(fmt.Sprintf("etcd on %s serves, but would not find its data again after a restart: %s.", h.Name, cmp.Or(h.Lost, h.DataDir+" has no data any more")), cureReplace)
 	case diagnose.DataDirDiffers:
-		return say(fmt.Sprintf("On %s, %s.", h.Name, h.OtherDataDir)+when(h.LeftData, " That directory has data too."), cureDataDir)
+		return say(fmt.Sprintf("On %s, %s.", h.Name, h.OtherDataDir)+when(h.LeftData, " That directory has data too."), cureSettings(h, cureDataDir))
 	case diagnose.ServesWithoutDisk:
 		return say(fmt.Sprintf("etcd on %s serves, but %s.", h.Name, w.describeObstacle(p.Obstacle).Cause), "")
 	case diagnose.DiskNearlyFull:
@@ -98,6 +107,22 @@ func (w Writer) hostProblem(f *diagnose.Finding) *Text {
 		return say(strings.Join(causes, " "), "")
 	}
 	return nil
+}
+
+func (w Writer) describeUnusedData(hosts []string) *Text {
+	var found groups
+	for _, h := range lists.Map(hosts, w.Host) {
+		dirs := lists.Map(h.UnusedData, func(d facts.UnusedData) string {
+			if d.Revision == 0 {
+				return d.Dir + " (its database was not read)"
+			}
+			return fmt.Sprintf("%s (revision %d)", d.Dir, d.Revision)
+		})
+		found.add(fmt.Sprintf("etcd uses the data directory %s, but there is other etcd data in %s", h.DataDir, prose.List(dirs)), h.Name)
+	}
+	return say("The cluster is empty, and has never had a key. "+strings.Join(found.format("On %s, %s.", prose.List), " "),
+		"If the other data is the right one, as after a manual restore, stop etcd on all hosts, set data-dir to that directory, and start etcd again. "+
+			"Then update data_dir and id in the inventory. If the cluster is meant to be new, this warning ends with its first key.")
 }
 
 func (w Writer) describeDifference(d diagnose.Difference) string {

@@ -59,6 +59,13 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 			"Restart the member once etcd on "+p.Other+" is stopped.")
 	case diagnose.HostWithoutMember:
 		return say(fmt.Sprintf(noMember, f.About)+w.describeNonMember(f.Host, p), "")
+	case diagnose.MembershipUnknown:
+		why, cure := "its data was not read", "Check that the SSH user can read the data directory, and that the host's peer_urls in the inventory are correct."
+		if f.Host.DataTimedOut {
+			why, cure = "reading its data timed out", "Check again when that host is less busy."
+		}
+		return say(fmt.Sprintf("Cannot determine whether %s has a member, because %s. No member has its peer URL, but it may be the host of %s.",
+			f.About, why, strings.Join(lists.Map(p.Candidates, w.LabelOf), " or ")), cure)
 	case diagnose.HostsRetired:
 		if p.Replaced {
 			return say(fmt.Sprintf(noMember, f.About), "Remove it from members in the inventory: another host has replaced it.")
@@ -84,6 +91,8 @@ func (w Writer) describeNonMember(h *facts.Host, p diagnose.HostWithoutMember) s
 		return " It cannot join: " + w.describeDown(down) + "."
 	case p.OtherID != "":
 		return fmt.Sprintf(" Its data belongs to cluster %s, and the members that answer belong to cluster %s.", p.OtherID, w.ID)
+	case h.DataTimedOut:
+		return " Reading the data on that host timed out."
 	}
 	return ""
 }

@@ -2,11 +2,14 @@ package wording
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 )
 
 // tlsProblem returns nil for a problem of another subject.
@@ -47,6 +50,14 @@ func (w Writer) tlsProblem(f *diagnose.Finding) *Text {
 		}
 		return say(fmt.Sprintf("etcd on %s was started before %s changed. It still trusts the previous CA certificates, and only until they expire.",
 			f.About, prose.List(f.Host.Certificates.Unloaded)), "Restart the member.")
+	case diagnose.CAReplaced:
+		files := lists.Union(lists.FlatMap(f.Names, func(host string) []string { return w.Host(host).Certificates.Unloaded }))
+		return say(fmt.Sprintf("etcd on %s was started before %s changed. etcd reads CA files only at startup, so it refuses all certificates from a new CA.",
+			prose.List(f.Names), prose.List(files)),
+			"If the CA was replaced on purpose, restart etcd there manually, because playbooks cannot connect."+
+				when(len(f.Names) > 1, " A restarted member may not serve until a majority has been restarted, so expect a short outage.")+
+				" All clients then need the new CA, and certificates from it.",
+			lists.FlatMap(f.Names, w.startWithoutWaiting)...)
 	case diagnose.TLSPartlyEnabled:
 		step := func(format string, members []string) string {
 			return when(len(members) > 0, " "+fmt.Sprintf(format, w.names(members)))
@@ -90,4 +101,20 @@ func (w Writer) expiry(until time.Time) string {
 	default:
 		return fmt.Sprintf("expires in %s, on %s", prose.Count(left, "day"), day)
 	}
+}
+
+// describeNameRenewal returns a sentence, after a space, if the finding is about certificates that lack an address.
+func (w Writer) describeNameRenewal(f *diagnose.Finding) string {
+	lacksAddress := slices.ContainsFunc(f.PeerFaults, func(p diagnose.PeerFault) bool { return p.Result == facts.CertificateMisnamed })
+	switch f.Problem.(type) {
+	case diagnose.CertificateMisnamed:
+		lacksAddress = true
+	case diagnose.TLSFilesUnusable:
+		lacksAddress = slices.ContainsFunc(f.Names, func(host string) bool { return len(w.Host(host).Certificates.Names) > 0 })
+	}
+	if !lacksAddress || w.Manager().Name != "" {
+		return ""
+	}
+	renew := w.Command("run", "renew-certificates", "--var", "ca_file=CA_FILE", "--var", "ca_key_file=CA_KEY_FILE")
+	return " To issue certificates for the addresses in the inventory, run `" + renew + "`."
 }

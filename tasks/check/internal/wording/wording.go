@@ -46,7 +46,7 @@ func (w Writer) Describe(f *diagnose.Finding) Text {
 		}
 		t.Cure = w.describeFixes(f.Doubts)
 	}
-	t.Cure += afterCure(f) + w.describeDelegation(f.Delegated) + w.describeSharedMachine(f)
+	t.Cure += afterCure(f) + w.describeNameRenewal(f) + w.describeDelegation(f.Delegated) + w.describeSharedMachine(f)
 	addAutoCompaction(t, f.Uncompacted)
 	t.Clues = w.describeClues(f.Clues, f.Cure)
 	t.Commands = append(w.listSalvageFirst(f), w.listCommands(f, t.Commands)...)

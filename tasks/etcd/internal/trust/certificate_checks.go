@@ -164,7 +164,14 @@ func (x *certificateChecker) checkPair(side startfile.Side) bool {
 // judge adds the clocks and valid_for to the demand.
 func (x *certificateChecker) judge(f *pki.File, d pki.Demand) {
 	d.Clock, d.Life = x.clock, ptr.Duration(x.args.ValidFor, 24*time.Hour)
-	problems := d.Explain(f.Path, f.Chain)
+	var problems []string
+	for _, p := range d.Judge(f.Chain) {
+		text := f.Path + " " + p.Text
+		if p.Kind == pki.WrongName {
+			text += "; the playbook renew-certificates issues certificates for the addresses in the inventory"
+		}
+		problems = append(problems, text)
+	}
 	x.found.Problems = lists.AppendNew(x.found.Problems, problems...)
 	if problems == nil {
 		x.found.Warnings = lists.AppendNew(x.found.Warnings, pki.Demand{Life: expiryWarning}.Explain(f.Path, f.Chain)...)

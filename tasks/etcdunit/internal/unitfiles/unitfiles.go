@@ -25,6 +25,8 @@ type Unit struct {
 	Sources  []source.File     // the files that were read: unit file, drop-ins, environment files
 	Settings []Directive       // of unit file and drop-ins, in the order in which they take effect
 
+	MissingEnvFiles []string // that EnvironmentFile= names, and that do not exist
+
 	IsGenerated bool
 	SourcePath  string   // from which the unit file is generated; "" if it does not say
 	Quadlet     []string // the files from which Quadlet generates it, which take its place in sources
@@ -57,9 +59,9 @@ func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance)
 	var taken []string
 	for i, f := range files {
 		switch text := string(f.Data); {
+		case errors.Is(f.Err, fs.ErrNotExist) && i < units: // it was removed since systemd read it
 		case errors.Is(f.Err, fs.ErrNotExist):
-			// A unit file may have been removed since systemd read it. If a required
-			// environment file is missing, the unit's start fails with a clear error.
+			read.MissingEnvFiles = append(read.MissingEnvFiles, f.Path)
 		case f.Err != nil:
 			return read, fmt.Errorf("%s: %w", f.Path, f.Err)
 		case i < units:
