@@ -34,6 +34,7 @@ func TestDeclared(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			ctx = acc.Binding.Attach(ctx)
 			admin, err := acc.OpenClient(ctx, c.nodes[0].client)
 			if err != nil {
 				t.Fatal(err)

@@ -184,7 +184,7 @@ func applyDowngrade(ctx context.Context, h engine.Hands, acc *access.Cluster, a 
 			return err
 		}
 		// An earlier request may have arrived although its answer was lost.
-		status, err := cl.Status(ctx, cl.Endpoints()[0])
+		status, err := (&access.Client{Client: cl}).Maintain().Status(ctx, cl.Endpoints()[0])
 		if err != nil || status.DowngradeInfo.GetTargetVersion() == a.target() {
 			return err
 		}

@@ -72,6 +72,7 @@ func ExamineStray(ctx context.Context, l engine.Look, m engine.MemberSpec) (s St
 	if err != nil {
 		return s // Examine reports it
 	}
+	a = a.Searching()
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
 	var asPeer Stray

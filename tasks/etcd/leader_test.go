@@ -35,6 +35,13 @@ func (s *slowToAnswer) Status(context.Context, *pb.StatusRequest) (*pb.StatusRes
 	return r, nil
 }
 
+// namedCluster answers with a cluster ID, without which a connection carries no other request.
+type namedCluster struct{ pb.UnimplementedClusterServer }
+
+func (namedCluster) MemberList(context.Context, *pb.MemberListRequest) (*pb.MemberListResponse, error) {
+	return &pb.MemberListResponse{Header: &pb.ResponseHeader{ClusterId: 1}}, nil
+}
+
 // TestMoveLeaderSeen: the old leader answers a heartbeat interval late, so the new one is asked too.
 func TestMoveLeaderSeen(t *testing.T) {
 	t.Parallel()
@@ -44,6 +51,7 @@ func TestMoveLeaderSeen(t *testing.T) {
 	}
 	members := &slowToAnswer{}
 	server := grpc.NewServer()
+	pb.RegisterClusterServer(server, namedCluster{})
 	pb.RegisterMaintenanceServer(server, members)
 	go func() { _ = server.Serve(l) }() // until Stop
 	t.Cleanup(server.Stop)

@@ -31,6 +31,7 @@ func TestLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	ctx = acc.Binding.Attach(ctx)
 	admin, err := acc.OpenClient(ctx, c.nodes[0].client)
 	if err != nil {
 		t.Fatal(err)

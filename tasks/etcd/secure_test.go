@@ -94,6 +94,7 @@ func TestSecured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	ctx = acc.Binding.Attach(ctx)
 	root, err := acc.OpenClient(ctx, n.client)
 	if err != nil {
 		t.Fatal(err)

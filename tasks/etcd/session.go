@@ -17,10 +17,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 )
 
 // Session lets a task type of another package send requests with the inventory's login. It stays with one
-// member as long as that answers. It is for one goroutine, and need not be closed.
+// member as long as that answers, and never leaves its cluster. It is for one goroutine, and need not be closed.
 type Session struct {
 	Cluster  world.Cluster // when the session began
 	access   *access.Cluster
@@ -33,6 +34,9 @@ func OpenSession(ctx context.Context, l engine.Look) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	if l.Task == "" { // a recorder opens a new session to follow a restore, so its last survey does not count
+		a.Binding = binding.To(l.Cluster.ID)
+	}
 	list, err := a.ReadList(ctx)
 	if err != nil {
 		return nil, err
@@ -43,6 +47,9 @@ func OpenSession(ctx context.Context, l engine.Look) (*Session, error) {
 	c := a.Survey(ctx)
 	if !c.Known {
 		return nil, access.UnheardError(c)
+	}
+	if err := binding.To(list.ClusterID).Check(list.Endpoint, c.ID); err != nil {
+		return nil, err
 	}
 	return &Session{Cluster: c, access: a, endpoint: list.Endpoint}, nil
 }
@@ -80,9 +87,6 @@ func (s *Session) sendOnce(ctx context.Context, limit time.Duration, send func(c
 		if err != nil {
 			return err
 		}
-		if list.ClusterID != s.Cluster.ID {
-			return fmt.Errorf("%s answers for cluster %s, and not %s", list.Endpoint, list.ClusterID, s.Cluster.ID)
-		}
 		s.endpoint = list.Endpoint
 	}
 	return s.SendTo(ctx, s.endpoint, limit, send)
@@ -97,7 +101,8 @@ func (s *Session) SendTo(ctx context.Context, endpoint string, limit time.Durati
 
 // Stream sends one request to a streaming method of the member at an endpoint, and gives each encoded answer to receive
 // while it arrives, so that an answer need not fit into memory. receive must read the answer to its end. Stream uses the
-// token of the last request, never connects a second time, and returns only with an error.
+// token of the last request, never connects a second time, and returns only with an error. It is only for reads, and
+// receive must check the cluster ID of each answer.
 func (s *Session) Stream(ctx context.Context, endpoint, method string, request proto.Message, receive func(answer io.Reader) error) error {
 	c, err := s.access.OpenClient(ctx, endpoint)
 	if err != nil {

@@ -50,6 +50,7 @@ func serveHashes(t *testing.T, members ...*hashingMember) (*access.Cluster, worl
 			t.Fatal(err)
 		}
 		server := grpc.NewServer()
+		pb.RegisterClusterServer(server, namedCluster{})
 		pb.RegisterKVServer(server, m)
 		pb.RegisterMaintenanceServer(server, m)
 		go func() { _ = server.Serve(listener) }() // until Stop

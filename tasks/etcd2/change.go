@@ -53,6 +53,9 @@ func (a *access) sendUntilTaken(ctx context.Context, before listing, r changeReq
 	if err := a.awaitConnectedPeers(ctx, before); err != nil {
 		return listing{}, engine.Definite(err)
 	}
+	if err := a.binding.Check(before.Endpoint, before.ClusterID); err != nil {
+		return listing{}, engine.Definite(err)
+	}
 	for {
 		sent := time.Now()
 		err := a.sendChange(ctx, before, r)

@@ -25,6 +25,7 @@ func (a *access) openV3(ctx context.Context) *etcd.Session {
 	}
 	l := a.look
 	l.Cluster.Endpoints = a.endpoints
+	l.Cluster.ID = a.binding.ID()
 	session, _ := etcd.OpenSession(ctx, l) // after an error, the v2 API gives its own answer
 	return session
 }

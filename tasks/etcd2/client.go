@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
@@ -41,7 +42,8 @@ type access struct {
 	elections *etcdunit.Elections
 	endpoints []string
 	via       string
-	client    *http.Client
+	binding   *binding.Binding
+	transport *http.Transport
 	user      string
 	password  string
 }
@@ -66,14 +68,12 @@ func newAccess(l engine.Look, r Reach) (*access, error) {
 	if a.password, err = etcd.Password(l.Cluster.Auth); err != nil {
 		return nil, err
 	}
-	a.client = &http.Client{
-		Transport: &http.Transport{
-			DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, addr) },
-			TLSClientConfig:   tls,
-			DialTLSContext:    etcd.DialWithHosts(l, a.dial),
-			DisableKeepAlives: true, // no connection remains open after a request
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	a.binding = binding.ForJob(l, a.via, a.endpoints)
+	a.transport = &http.Transport{
+		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, addr) },
+		TLSClientConfig:   tls,
+		DialTLSContext:    etcd.DialWithHosts(l, a.dial),
+		DisableKeepAlives: true, // no connection remains open after a request
 	}
 	return a, nil
 }
@@ -85,7 +85,7 @@ func (a *access) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return a.look.Dial(ctx, addr)
 }
 
-// unsentError is the error of a request that was not sent, because no connection was made.
+// unsentError is the error of a request that was not sent, because there was no connection to the right cluster.
 type unsentError struct{ err error }
 
 func (e *unsentError) Error() string { return describeConnectError(e.err) }
@@ -109,29 +109,25 @@ func (e *refusalError) Error() string {
 
 // request sends one request to one endpoint, so that what comes back is known to be
 // said by that one. in, if not nil, goes as JSON; out, if not nil, takes the
-// answer's. An answer that is no success is a *refusalError.
+// answer's. An answer that is no success is a *refusalError. An answer of another cluster is an error, and
+// that cluster gets no change.
 func (a *access) request(ctx context.Context, method, endpoint, path string, in, out any) (http.Header, error) {
-	var body io.Reader
-	if in != nil {
-		raw, err := json.Marshal(in)
-		if err != nil {
-			return nil, err
-		}
-		body = bytes.NewReader(raw)
-	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(endpoint, "/")+path, body)
+	req, err := a.newRequest(ctx, method, endpoint, path, in)
 	if err != nil {
 		return nil, &unsentError{err}
 	}
-	if in != nil {
-		req.Header.Set("Content-Type", "application/json")
+	client := http.Client{Transport: a.transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	if method != http.MethodGet {
+		if client.Transport, err = a.openProved(req, endpoint); err != nil {
+			return nil, &unsentError{etcd.ExplainTLS(err, a.look.Cluster.TLS)}
+		}
+		connected.Store(true)
 	}
-	if a.user != "" {
-		req.SetBasicAuth(a.user, a.password)
-	}
-	resp, err := a.client.Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		err = etcd.ExplainTLS(err, a.look.Cluster.TLS)
 		if !connected.Load() {
@@ -140,6 +136,9 @@ func (a *access) request(ctx context.Context, method, endpoint, path string, in,
 		return nil, err
 	}
 	defer resp.Body.Close()
+	if err := a.binding.Check(endpoint, binding.IDInHeader(resp.Header)); err != nil {
+		return nil, err
+	}
 	if out == nil && resp.StatusCode < 300 {
 		return resp.Header, nil // only the header is used; a list of keys may be long
 	}
@@ -154,6 +153,28 @@ func (a *access) request(ctx context.Context, method, endpoint, path string, in,
 		return resp.Header, fmt.Errorf("the answer of %s%s is not an etcd response: %w", endpoint, path, err)
 	}
 	return resp.Header, nil
+}
+
+func (a *access) newRequest(ctx context.Context, method, endpoint, path string, in any) (*http.Request, error) {
+	var body io.Reader
+	if in != nil {
+		raw, err := json.Marshal(in)
+		if err != nil {
+			return nil, err
+		}
+		body = bytes.NewReader(raw)
+	}
+	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(endpoint, "/")+path, body)
+	if err != nil {
+		return nil, err
+	}
+	if in != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	if a.user != "" {
+		req.SetBasicAuth(a.user, a.password)
+	}
+	return req, nil
 }
 
 // explainRefusal adds the remedy if etcd refused the login. Other refusals are returned

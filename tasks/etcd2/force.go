@@ -309,7 +309,7 @@ func verifyForce(ctx context.Context, l engine.Look, a forceArgs, r forceResults
 		if u.ActiveState == "inactive" || u.ActiveState == "failed" {
 			return false, fmt.Errorf("%s is %s: %w", a.Unit, u.ActiveState, engine.ErrStop)
 		}
-		list, err := acc.readList(ctx)
+		list, err := acc.searching().readList(ctx) // etcd may have created another cluster
 		switch {
 		case err != nil:
 			return false, err

@@ -118,7 +118,7 @@ func (a *access) findStrangers(ctx context.Context, c *world.Cluster) []string {
 	hosts := lists.Filter(slices.Collect(maps.Keys(urls)), func(host string) bool { return c.OnHost(host) == nil })
 	texts := lists.MapParallel(hosts, func(host string) []string {
 		return lists.MapParallel(urls[host], func(u string) string {
-			l, err := a.readListFromPeer(ctx, u)
+			l, err := a.searching().readListFromPeer(ctx, u)
 			switch {
 			case err != nil:
 				return ""

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
@@ -123,7 +124,7 @@ func (a *access) askForMembers(ctx context.Context, endpoint string) (s endpoint
 		s.err = err
 		return s
 	}
-	s.ClusterID, s.Members = memberlist.CanonicalID(h.Get("X-Etcd-Cluster-Id")), canonicalMembers(list.Members)
+	s.ClusterID, s.Members = binding.IDInHeader(h), canonicalMembers(list.Members)
 	return s
 }
 

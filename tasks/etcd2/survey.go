@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
@@ -55,7 +56,7 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 	for try := 1; ; try++ {
 		began := time.Now()
 		round := silence.Begin(a.look, silence.Client{Via: a.via, Timeout: readTimeout, IsTimeout: isTimeout, Ping: a.ping})
-		c, states := a.surveyOnce(ctx, round)
+		c, states := a.searching().surveyOnce(ctx, round)
 		round.End(ctx)
 		c.Abridged = round.HasSkipped()
 		b := c.Budget()
@@ -67,6 +68,8 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 		}
 		if !c.Known || b.Healthy >= b.Quorum || perhaps < b.Quorum || try == maxSurveys || ctx.Err() != nil {
 			c.Outage = outage
+			a.binding.Follow(c)
+			binding.NoteSurvey(a.look, a.via, a.endpoints, c)
 			return c, states
 		}
 		if time.Since(began) >= readTimeout { // else reads failed at a change of the leader
@@ -77,7 +80,7 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 
 // ping asks for the member's own copy of the member list.
 func (a *access) ping(ctx context.Context, endpoint string) error {
-	return a.askForMembers(ctx, endpoint).err
+	return a.searching().askForMembers(ctx, endpoint).err
 }
 
 func (a *access) surveyOnce(outer context.Context, round *silence.Round) (world.Cluster, map[string]endpointState) {
@@ -180,7 +183,10 @@ func (a *access) readListFromPeers(ctx context.Context, silent error) (listing, 
 	urls := slices.Concat(slices.Collect(maps.Values(a.look.Cluster.PeerURLs))...)
 	slices.Sort(urls)
 	answers := lists.MapParallel(urls, func(u string) *listing {
-		l, _ := a.readListFromPeer(ctx, u) // nil if it does not answer
+		l, _ := a.searching().readListFromPeer(ctx, u) // nil if it does not answer
+		if l == nil || !a.binding.MayMean(l.ClusterID) {
+			return nil
+		}
 		return l
 	})
 	preferred := lists.Filter(answers, func(l *listing) bool { return l != nil && slices.Contains(meant, hostName(l.Endpoint)) })
@@ -214,7 +220,7 @@ func (a *access) readListFromPeer(ctx context.Context, peerURL string) (*listing
 		return nil, err
 	}
 	l := &listing{}
-	l.ClusterID, l.Endpoint = memberlist.CanonicalID(h.Get("X-Etcd-Cluster-Id")), peerURL
+	l.ClusterID, l.Endpoint = binding.IDInHeader(h), peerURL
 	for _, m := range list {
 		l.Members = append(l.Members, memberlist.Member{ID: memberlist.HexID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner})
 	}

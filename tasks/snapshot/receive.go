@@ -88,7 +88,7 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 	defer c.Close()
 	asked, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	st, err := c.Status(asked, q.Source.Endpoint)
+	st, err := q.Source.readStatus(asked, c)
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, explainRefusal(err))
 	}

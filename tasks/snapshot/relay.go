@@ -64,7 +64,7 @@ func findHostOf(c engine.Cluster, endpoint string) string {
 }
 
 // relayThroughHost returns the way to the snapshot of the member at an endpoint through a relay on its host.
-func relayThroughHost(l engine.Look, endpoint string) openSnapshot {
+func relayThroughHost(l engine.Look, endpoint, clusterID string) openSnapshot {
 	return func(ctx context.Context) (_ snapshotStream, err error) {
 		defer func() {
 			if err != nil {
@@ -88,6 +88,7 @@ func relayThroughHost(l engine.Look, endpoint string) openSnapshot {
 		if err != nil {
 			return nil, err
 		}
+		from.ClusterID = clusterID
 		l.Say("compressing the snapshot on %s", host.Name())
 		return startRelay(ctx, host, tool, from)
 	}

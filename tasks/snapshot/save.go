@@ -187,7 +187,7 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 
 // precheckSave asks for the role root, unless the task names an endpoint, which may be of another cluster.
 func precheckSave(ctx context.Context, l engine.Look, a saveArgs, w *world.World) error {
-	if a.Endpoint != nil && (ptr.Or(a.Direct, false) || !slices.Contains(l.Cluster.Endpoints, *a.Endpoint)) {
+	if a.mayMeanOtherCluster(l.Cluster) {
 		return nil
 	}
 	return etcd.RequireRoot(ctx, l, etcd.Reach{}, w.Cluster)
@@ -225,7 +225,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 	}
 	s.warnUnlessPlanHas(h.Look)
 	save := func(ctx context.Context, q saveRequest) (Record, error) {
-		q.LineTrial, q.Relay = lineTrial, relayThroughHost(h.Look, q.Source.Endpoint)
+		q.LineTrial, q.Relay = lineTrial, relayThroughHost(h.Look, q.Source.Endpoint, q.Source.ClusterID)
 		r, err := saveSnapshot(ctx, "", q, h.Dial, h.Progress, readPagesApart)
 		return r, engine.Definite(err) // the incomplete file was removed
 	}

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -25,7 +27,8 @@ type memberToSave struct {
 	Endpoint string `json:"endpoint"`
 	Kind     string `json:"kind"` // "follower", "leader" or "learner"
 
-	size int64 // of its database, in bytes; zero if it is not known
+	size      int64  // of its database, in bytes; zero if it is not known
+	clusterID string // see source.ClusterID
 }
 
 func (m memberToSave) String() string {
@@ -44,11 +47,23 @@ func (a saveArgs) chooseWay(l engine.Look) engine.Look {
 	return l
 }
 
+// mayMeanOtherCluster reports whether the task says so: with direct, or with an endpoint that is not the inventory's.
+func (a saveArgs) mayMeanOtherCluster(c engine.Cluster) bool {
+	return a.Endpoint != nil && (ptr.Or(a.Direct, false) || !slices.Contains(c.Endpoints, *a.Endpoint))
+}
+
 // findMembers sets the member that the task names, or all that have complete data, and counts their v2 keys.
 func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) error {
 	if a.Endpoint != nil {
+		expected := ""
+		if !a.mayMeanOtherCluster(l.Cluster) {
+			expected = binding.ForJob(l, "", l.Cluster.Endpoints).ID()
+		}
 		c := etcd.Survey(ctx, l, []string{*a.Endpoint})
-		s.Members = []memberToSave{{Endpoint: *a.Endpoint, size: capacity.LargestDatabase(c.Members)}} // it may lead to any member
+		if err := binding.To(expected).Check(*a.Endpoint, c.ID); err != nil {
+			return err
+		}
+		s.Members = []memberToSave{{Endpoint: *a.Endpoint, size: capacity.LargestDatabase(c.Members), clusterID: cmp.Or(expected, c.ID)}} // it may lead to any member
 		s.V2Keys = v2data.CountLive(ctx, l, c)
 		return nil
 	}
@@ -77,7 +92,7 @@ func healthyMembers(c world.Cluster, prefer string) []memberToSave {
 		if !hasAllData(m, c) || m.Endpoint == "" {
 			continue
 		}
-		s, rank := memberToSave{Name: m.Label(), Endpoint: m.Endpoint, Kind: "follower", size: m.Size}, 1
+		s, rank := memberToSave{Name: m.Label(), Endpoint: m.Endpoint, Kind: "follower", size: m.Size, clusterID: c.ID}, 1
 		switch {
 		case m.Learner:
 			s.Kind, rank = "learner", 3
@@ -124,6 +139,7 @@ func saveFirst(ctx context.Context, l engine.Look, a saveArgs, s saveState, save
 		if serr != nil {
 			return r, engine.Definite(serr)
 		}
+		from.ClusterID = m.clusterID
 		l.Say("saving a snapshot of %s", m)
 		progress.Allow(l, 3*m.size) // it is received, and then walked twice
 		q := saveRequest{Source: from, Path: a.Path, Run: l.RunID, V2Keys: s.V2Keys}

@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -38,6 +39,8 @@ type source struct {
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
 
+	// ClusterID is the cluster that the member has to belong to; "" for the first that answers at Endpoint.
+	ClusterID string `json:"cluster_id,omitempty"`
 	// Address is what the host that saves dials; "" for the address in Endpoint.
 	Address    string `json:"address,omitempty"`
 	ServerName string `json:"server_name,omitempty"`
@@ -169,11 +172,18 @@ func (s source) connect(ctx context.Context, dial func(ctx context.Context, addr
 		Endpoints: []string{s.Endpoint}, Context: ctx, DialTimeout: loginTimeout, TLS: config,
 		Username: s.Username, Password: s.Password, Logger: zap.NewNop(), MaxUnaryRetries: 1,
 		DialKeepAliveTime: keepalive, DialKeepAliveTimeout: keepalive,
-		DialOptions: []grpc.DialOption{
-			grpc.WithContextDialer(dial), grpc.WithInitialWindowSize(flowWindow), grpc.WithInitialConnWindowSize(flowWindow),
-			grpc.WithReadBufferSize(1 << 20),
-		},
+		DialOptions: append(binding.To(s.ClusterID).DialOptions(s.Endpoint, dial),
+			grpc.WithInitialWindowSize(flowWindow), grpc.WithInitialConnWindowSize(flowWindow),
+			grpc.WithReadBufferSize(1<<20),
+		),
 	})
+}
+
+// readStatus asks over the client's own connection, which the answer verifies for the snapshot. clientv3's Status would
+// open another connection.
+func (s source) readStatus(ctx context.Context, c *clientv3.Client) (*clientv3.StatusResponse, error) {
+	remote := clientv3.RetryMaintenanceClient(c, c.ActiveConnection())
+	return clientv3.NewMaintenanceFromMaintenanceClient(remote, c).Status(ctx, s.Endpoint)
 }
 
 // testConnection returns the reason why a connection fails. gRPC would retry until it times
@@ -232,7 +242,7 @@ func (s source) explainNoLeader(ctx context.Context, dial func(ctx context.Conte
 		return err
 	}
 	defer c.Close()
-	if st, serr := c.Status(ctx, s.Endpoint); serr != nil || st.Leader != 0 {
+	if st, serr := s.readStatus(ctx, c); serr != nil || st.Leader != 0 {
 		return err
 	}
 	return fmt.Errorf("cannot take a snapshot: authentication is enabled, but authenticating requires a quorum, which the cluster has lost (%w). "+

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
@@ -236,6 +237,7 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 // are undone. If the process ends in between, the next Apply continues where it ended.
 func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (swapResults, error) {
 	etcd.ForgetLogin(h.Look)
+	binding.ForgetSurvey(h.Look)
 	dir := a.dataDir(h.Cluster)
 	r := a.results(h.Cluster, h.RunID, s)
 	if s.isDone() {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
@@ -131,6 +132,7 @@ func guardUndo(_ string, _ undoArgs, s undoState, _ *world.World) world.Verdict 
 // applyUndo puts back the settings first, so a host whose data is back is complete.
 func applyUndo(ctx context.Context, h engine.Hands, _ undoArgs, s undoState) (undoResults, error) {
 	etcd.ForgetLogin(h.Look)
+	binding.ForgetSurvey(h.Look)
 	if err := s.putBackSettings(ctx, h); err != nil {
 		return s.Results, err
 	}

@@ -126,6 +126,7 @@ var groups = []group{
 	{subject: "drills", pkg: "drilltest", tools: sandboxTools},
 	{subject: "scripts", pkg: "scripttest", tools: sandboxTools},
 	{subject: "faults", pkg: "wrecktest", list: variants(1), tools: sandboxTools},
+	{subject: "tasks", pkg: "decoytest", tools: sandboxTools},
 	{subject: "tasks", pkg: "tasks/", tools: sandboxTools},
 	{subject: "library", tools: sandboxTools},
 }

@@ -63,7 +63,7 @@ func (w *planWalk) prepareObservation(t *engine.Task, e *Entry, s *engine.Scope)
 			defer host.End()
 			reader = host
 		}
-		l := w.env.NewLook(w.program, reader)
+		l := w.newLook(reader)
 		l.Quiet = w.quiet
 		l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, w.joinedEndpoints(w.program))
 		l.At = func(ctx context.Context, name string) (conn.Reader, error) {
@@ -157,4 +157,14 @@ func (w *planWalk) prepareCertain(t *engine.Task, e *Entry, s *engine.Scope) (ob
 	e.Host, e.Args = host, args
 	read, ds := w.prepareObservation(t, e, s)
 	return read, !ds.HasErrors()
+}
+
+// newLook returns the access of a task that may send requests to etcd. As in the run itself, the inventory's cluster ID
+// no longer applies once a resumed run has replaced the cluster.
+func (w *planWalk) newLook(host conn.Reader) engine.Look {
+	l := w.env.NewLook(w.program, host)
+	if w.resumed != nil && w.resumed.past.Replaced {
+		l.Cluster.ID = ""
+	}
+	return l
 }

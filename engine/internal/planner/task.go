@@ -296,7 +296,7 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 			host = planned
 		}
 	}
-	look := w.env.NewLook(w.program, host)
+	look := w.newLook(host)
 	look.Resumes = w.resumed != nil
 	look.Warn = func(summary, detail string) { w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}}) }
 	defer w.reportIfSlow(e, &look)()

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
@@ -82,7 +83,7 @@ func (m member) readRevision(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return header.Revision, m.checkCluster(header)
+	return header.Revision, nil
 }
 
 // isServing reports whether the member answers a linearizable read.
@@ -91,12 +92,9 @@ func (m member) isServing(ctx context.Context) bool {
 	return err == nil
 }
 
-// checkCluster refuses the answer of another cluster, which a connection gets if it was opened again after a restore.
+// checkCluster refuses the answer of another cluster to a watch. The session checks all other answers itself.
 func (m member) checkCluster(header *pb.ResponseHeader) error {
-	if id := fmt.Sprintf("%x", header.GetClusterId()); id != m.session.Cluster.ID {
-		return fmt.Errorf("%s now answers for cluster %s", m.Endpoint, id)
-	}
-	return nil
+	return binding.To(m.session.Cluster.ID).Check(m.Endpoint, fmt.Sprintf("%x", header.GetClusterId()))
 }
 
 // findOldest returns the first revision that the member has not compacted. known is one that it was before, and
@@ -142,7 +140,7 @@ func (m member) readHash(ctx context.Context, revision int64) (h segment.Hash, e
 			return err
 		}
 		h = segment.Hash{Revision: revision, Compacted: answer.CompactRevision, Sum: int64(answer.Hash)}
-		return m.checkCluster(answer.Header)
+		return nil
 	})
 	return h, err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
@@ -42,7 +43,7 @@ func CountLive(ctx context.Context, l engine.Look, c world.Cluster) int {
 	if m == nil || !MayHave(m.Version) {
 		return 0
 	}
-	if listed := countListed(ctx, l, m.Endpoint); listed > 0 {
+	if listed := countListed(ctx, l, m.Endpoint, c.ID); listed > 0 {
 		return listed
 	}
 	return readHost(ctx, l, m.Host, readBriefly).keys
@@ -64,8 +65,8 @@ func (n listedNode) countKeys() (count int) {
 	return count
 }
 
-// countListed returns 0 if the member does not answer with its keys.
-func countListed(ctx context.Context, l engine.Look, endpoint string) int {
+// countListed returns 0 if the member does not answer with its keys, or answers for another cluster.
+func countListed(ctx context.Context, l engine.Look, endpoint, clusterID string) int {
 	ctx, cancel := context.WithTimeout(ctx, liveTimeout)
 	defer cancel()
 	answer, err := etcd.GetHTTP(ctx, l, strings.TrimSuffix(endpoint, "/")+"/v2/keys/?recursive=true")
@@ -73,6 +74,9 @@ func countListed(ctx context.Context, l engine.Look, endpoint string) int {
 		return 0
 	}
 	defer answer.Body.Close()
+	if binding.To(clusterID).Check(endpoint, binding.IDInHeader(answer.Header)) != nil {
+		return 0
+	}
 	var root struct{ Node listedNode }
 	if answer.StatusCode != http.StatusOK || json.NewDecoder(answer.Body).Decode(&root) != nil {
 		return 0
@@ -133,7 +137,7 @@ func FindLoss(ctx context.Context, l engine.Look, c world.Cluster, givenUp, kept
 		return engine.Loss{}
 	}
 	serving := lists.Find(c.Members, func(m world.Member) bool { return m.Health == world.Healthy && slices.Contains(kept, m.Host) })
-	if serving != nil && countListed(ctx, l, serving.Endpoint) > 0 {
+	if serving != nil && countListed(ctx, l, serving.Endpoint, c.ID) > 0 {
 		return engine.Loss{}
 	}
 	lost := readHosts(ctx, l, givenUp)

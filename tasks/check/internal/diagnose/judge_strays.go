@@ -50,15 +50,21 @@ func (j *judge) judgeStray(id string, strays []facts.Stray) {
 	unread := lists.Filter(strays, func(s facts.Stray) bool { return s.Why != "" })
 	outsideUnit := lists.Filter(strays, func(s facts.Stray) bool { return !s.UnitRuns })
 	wasMember := slices.ContainsFunc(strays, j.wasMember)
+	wanted := lists.Filter(facts.SpecNames(j.InventoryHosts), func(host string) bool { return slices.Contains(hosts, host) })
 	add := func(state StrayState) *Finding {
 		level := Warning
 		if wasMember || state == StrayServes {
 			level = Critical
 		}
-		return j.add(level, "stray-etcd", prose.List(hosts), StrayEtcd{ClusterID: id, WasMember: wasMember, State: state})
+		return j.add(level, "stray-etcd", prose.List(hosts), StrayEtcd{ClusterID: id, WasMember: wasMember, State: state, AtEndpoints: len(wanted) > 0})
 	}
 	stop := func(cost Cost) Remedy { return j.newRemedy(cost, "stop-stray", "hosts="+listHosts(hosts)) }
 	switch {
+	case len(wanted) > 0:
+		f := add(StrayServes).require(NeedData, hosts...).offer(stop(StopsUsedStray).leaveToPerson()).show(stop(StopsUsedStray))
+		for _, host := range wanted { // repair takes a host for retired after stop-stray, and would not join it
+			f.show(j.newRemedy(AddsVoter, "join-member", "new="+host))
+		}
 	case slices.ContainsFunc(strays, func(s facts.Stray) bool { return s.Serves }):
 		add(StrayServes).require(NeedData, hosts...).offer(stop(StopsUsedStray).leaveToPerson())
 	case slices.ContainsFunc(strays, func(s facts.Stray) bool { return s.Refused }):

@@ -55,9 +55,10 @@ type (
 	MovedAway struct{}
 	// StrayEtcd runs where the cluster has no member.
 	StrayEtcd struct {
-		ClusterID string
-		WasMember bool
-		State     StrayState
+		ClusterID   string
+		WasMember   bool
+		State       StrayState
+		AtEndpoints bool // it serves on a host that the inventory lists as a member
 	}
 )
 

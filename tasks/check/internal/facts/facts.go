@@ -69,7 +69,8 @@ func NewDestination(c backup.Contents) Destination {
 	return d
 }
 
-// Stray is what listens at the URLs of a host that belongs to no cluster of the inventory.
+// Stray is what listens at the URLs of a host that belongs to no cluster of the inventory, or another cluster that
+// serves at the URLs of a missing member.
 type Stray struct {
 	Host string
 	etcd.Stray

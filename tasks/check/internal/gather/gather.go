@@ -110,6 +110,7 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 			return nil, err
 		}
 	}
+	f.Strays = append(f.Strays, findSecondClusters(ctx, l, f.Cluster, o.Hosts)...)
 	g.readInstances(ctx, l)
 	if o.Backups != nil {
 		f.Sources = o.Backups.listSources(ctx, l, f)

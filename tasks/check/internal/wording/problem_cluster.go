@@ -79,6 +79,9 @@ func (w Writer) describeOutage(p diagnose.Outage) string {
 }
 
 func (w Writer) describeStray(f *diagnose.Finding, p diagnose.StrayEtcd) *Text {
+	if p.AtEndpoints {
+		return w.describeSecondCluster(f, p)
+	}
 	const ifUnused = "Find out whether clients use it, and save what they wrote. Then stop it, or take its hosts out of the inventory."
 	cause := fmt.Sprintf("etcd runs on %s, where the cluster has no member.", f.About)
 	switch {
@@ -100,6 +103,14 @@ func (w Writer) describeStray(f *diagnose.Finding, p diagnose.StrayEtcd) *Text {
 		return say(cause+" It has no quorum, but may have the only copy of its data.", ifUnused)
 	}
 	return say(cause+" It has no quorum.", "Stop it permanently.")
+}
+
+func (w Writer) describeSecondCluster(f *diagnose.Finding, p diagnose.StrayEtcd) *Text {
+	cause := fmt.Sprintf("A second cluster, %s, serves at the inventory's endpoints on %s. Clients that connect there do not get the data of cluster %s.",
+		p.ClusterID, f.About, w.Cluster.ID)
+	cure := fmt.Sprintf("If the second cluster is the right one, write id = %q into the inventory's cluster block. "+
+		"Otherwise save what clients have written to it. Then stop it, and join its hosts to the cluster.", p.ClusterID)
+	return say(cause, cure)
 }
 
 func adviseMembers(hosts []string) string {

@@ -23,6 +23,8 @@ type listAnswer struct {
 
 func (s listAnswer) memberID() string { return memberlist.HexID(s.response.Header.MemberId) }
 
+func (s listAnswer) clusterID() string { return memberlist.HexID(s.response.Header.ClusterId) }
+
 // hasMember reports whether the list has the member that gave the other answer.
 func (s listAnswer) hasMember(other listAnswer) bool {
 	return slices.ContainsFunc(s.response.Members, func(m *pb.Member) bool { return m.ID == other.response.Header.MemberId })

@@ -46,6 +46,9 @@ func (a *Cluster) SendChange(ctx context.Context, endpoint string, send func(ctx
 // the change is done, an error of StopPolling to give up, or another error to try again.
 // The returned error is definite unless an answer was lost.
 func (a *Cluster) SendUntilTaken(ctx context.Context, before Listing, send func(ctx context.Context, c *clientv3.Client) error, decide func(ctx context.Context, o Outcome, err error) (bool, error)) error {
+	if err := a.Binding.Check(before.Endpoint, before.ClusterID); err != nil {
+		return engine.Definite(err)
+	}
 	unknown, endpoint := false, ""
 	if before.Linear {
 		endpoint = before.Endpoint

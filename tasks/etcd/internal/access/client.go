@@ -23,6 +23,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/silence"
@@ -47,6 +48,7 @@ const SettleFor = 8 * time.Second
 type Cluster struct {
 	Look        engine.Look
 	Endpoints   []string
+	Binding     *binding.Binding // the cluster that requests are meant for
 	via         string
 	tls         *tls.Config
 	Hosts       *clientcert.Hosts // nil unless they have the certificate
@@ -90,6 +92,8 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 			return nil, fmt.Errorf("cannot reach the cluster via host %s: connections through hosts are not available here", a.via)
 		}
 	}
+	a.Binding = binding.ForJob(l, a.via, a.Endpoints)
+	a.SharedToken.expect(l.Cluster.ID)
 	var err error
 	if a.tls, err = ClientTLS(l.Cluster.TLS); err != nil {
 		return nil, err
@@ -97,6 +101,15 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 	a.Hosts = clientcert.Of(l)
 	a.Password, err = Password(l.Cluster.Auth)
 	return a, err
+}
+
+// Searching returns a copy of a for reads that look for other clusters. It cannot change anything.
+func (a *Cluster) Searching() *Cluster { return a.withBinding(binding.Search()) }
+
+func (a *Cluster) withBinding(b *binding.Binding) *Cluster {
+	bound := *a
+	bound.Binding = b
+	return &bound
 }
 
 // ConfigureTLS returns the settings for one handshake with the member at a name or an address.
@@ -127,7 +140,7 @@ type Client struct {
 	pool     *clientPool
 	reused   bool // the connection existed before this client
 
-	// RequestCtx is the context of all requests. It ends with the context in which the
+	// RequestCtx is the context of all requests, and has their binding. It ends with the context in which the
 	// client was opened, or when the first dial fails, after which gRPC would go on dialling.
 	RequestCtx context.Context
 	cancel     context.CancelFunc
@@ -146,7 +159,7 @@ func (a *Cluster) openClientExcept(ctx context.Context, endpoint string, not *po
 		return nil, err
 	}
 	c := &Client{Client: l.client, Endpoint: endpoint, pooled: l, pool: a.pool, reused: kept}
-	c.RequestCtx, c.cancel = context.WithCancel(ctx)
+	c.RequestCtx, c.cancel = context.WithCancel(a.Binding.Attach(ctx))
 	go func() {
 		select {
 		case <-l.dialFailed:
@@ -232,18 +245,19 @@ func (a *Cluster) createClient(ctx context.Context, endpoint string, l *pooledCl
 const window = 4 << 20
 
 func (a *Cluster) dialOptions(endpoint string, l *pooledClient) []grpc.DialOption {
-	options := []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := a.Dial(ctx, addr)
 		l.recordDial(err)
 		return conn, err
-	}), grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window)}
+	}
+	options := []grpc.DialOption{grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window)}
 	if strings.HasPrefix(endpoint, "https:") {
 		options = append(options, grpc.WithTransportCredentials(&handshake{credentials.NewTLS(a.tls), l, a}))
 	}
 	if a.Look.Cluster.Auth.Username != "" {
 		options = append(options, grpc.WithChainUnaryInterceptor(a.addToken))
 	}
-	return options
+	return append(options, binding.Search().DialOptions(endpoint, dial)...) // a change needs Client.RequestCtx
 }
 
 // ExplainError turns the error of a request into a DialError if the client never

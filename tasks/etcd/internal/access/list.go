@@ -32,12 +32,13 @@ var errProxy = errors.New("a gRPC proxy answers there, not a member")
 // answered or ctx has ended. The caller has to drain it or end ctx.
 func (a *Cluster) askForLists(ctx context.Context) <-chan listAnswer {
 	seen := make(chan listAnswer, 2*len(a.Endpoints))
+	search := a.Searching()
 	var wg sync.WaitGroup
 	for _, endpoint := range a.Endpoints {
 		for _, linear := range []bool{false, true} {
 			wg.Go(func() {
 				s := listAnswer{endpoint: endpoint, linear: linear}
-				s.err = a.ReadFrom(ctx, endpoint, func(c *Client) (err error) {
+				s.err = search.ReadFrom(ctx, endpoint, func(c *Client) (err error) {
 					if linear {
 						s.response, err = c.readAgreedList(a.Reads)
 					} else {
@@ -120,20 +121,26 @@ func ListedFrom(from []*pb.Member) []memberlist.Member {
 
 func listingFrom(s listAnswer) Listing {
 	return Listing{
-		ClusterID: memberlist.HexID(s.response.Header.ClusterId), Linear: s.linear, Endpoint: s.endpoint,
+		ClusterID: s.clusterID(), Linear: s.linear, Endpoint: s.endpoint,
 		Members: ListedFrom(s.response.Members),
 	}
 }
 
 // ReadList reads the member list that a quorum agrees on or, without a quorum, the one
 // that a member remembers. If enough voters for a quorum answer, they may be electing a
-// leader, so it tries once more. The error says why no endpoint answered.
+// leader, so it tries once more. The error says why no endpoint answered for the cluster of a.Binding.
 func (a *Cluster) ReadList(ctx context.Context) (Listing, error) {
 	a.AwaitHosts(ctx)
 	for wait := a.ReadTimeout; ; wait = 2 * a.ReadTimeout {
 		l, alive, err := a.readListOnce(ctx, wait)
-		if err != nil || l.Linear || wait > a.ReadTimeout || alive < world.Quorum(l.CountVoters()) {
-			return l, err
+		if err != nil {
+			return Listing{}, err
+		}
+		if err := a.Binding.Check(l.Endpoint, l.ClusterID); err != nil {
+			return Listing{}, err
+		}
+		if l.Linear || wait > a.ReadTimeout || alive < world.Quorum(l.CountVoters()) {
+			return l, nil
 		}
 	}
 }
@@ -142,8 +149,8 @@ func (a *Cluster) ReadList(ctx context.Context) (Listing, error) {
 // It uses the list of the member that the task removes only if no other member gives one,
 // because the change is sent to the same endpoint, and that member stops when it is
 // removed, perhaps before it answers. An agreed list is returned at once if most endpoints
-// belong to its cluster. Otherwise it waits for all answers, because another cluster may be
-// the right one.
+// belong to its cluster, and no other ID is expected. Otherwise it waits for all answers, because
+// another cluster may be the right one.
 func (a *Cluster) readListOnce(outer context.Context, wait time.Duration) (l Listing, alive int, err error) {
 	ctx, cancel := context.WithTimeout(outer, wait)
 	defer cancel()
@@ -157,7 +164,7 @@ func (a *Cluster) readListOnce(outer context.Context, wait time.Duration) (l Lis
 		}
 		id := s.response.Header.ClusterId
 		best := heard.findBest(id, a.Leaving)
-		isAuthoritative := best != nil && best.linear && best.memberID() != a.Leaving
+		isAuthoritative := best != nil && best.linear && best.memberID() != a.Leaving && a.Binding.MayMean(s.clusterID())
 		if isAuthoritative {
 			once.round.NoteQuorum()
 		}
@@ -168,7 +175,7 @@ func (a *Cluster) readListOnce(outer context.Context, wait time.Duration) (l Lis
 	}
 	endpoints := heard.groupEndpoints()
 	id, why := a.chooseCluster(endpoints, heard.hasQuorum)
-	if len(endpoints) > 1 && why != "" {
+	if why != "" {
 		return Listing{}, 0, errors.New(why)
 	}
 	if split := cmp.Or(a.describeSeparate(outer, heard.ofCluster(id)), heard.describeSplit(id)); split != "" {
@@ -205,7 +212,7 @@ func (a *Cluster) FindEndpoint(ctx context.Context, m world.Member) (endpoint st
 	wide := *a
 	wide.Endpoints = slices.Concat(a.Endpoints, m.ClientURLs)
 	for s := range wide.askForLists(ctx) {
-		if s.err == nil && s.memberID() == m.ID {
+		if s.err == nil && s.memberID() == m.ID && a.Binding.MayMean(s.clusterID()) {
 			return s.endpoint
 		}
 	}

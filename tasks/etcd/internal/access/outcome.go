@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 )
 
 // Outcome is what the error of a membership change proves about its effect.
@@ -22,7 +24,7 @@ const (
 	outcomeUnhealthy
 	// OutcomeLearnerBehind is a refusal because the learner has not caught up.
 	OutcomeLearnerBehind
-	// OutcomeNotSent proves that the request was not sent, because no connection was made.
+	// OutcomeNotSent proves that the request was not sent, because there was no connection to the right cluster.
 	OutcomeNotSent
 )
 
@@ -32,7 +34,7 @@ func ClassifyError(err error) Outcome {
 	switch {
 	case CredentialsRefused(err):
 		return OutcomeRefused
-	case errors.As(err, new(*DialError)):
+	case errors.As(err, new(*DialError)), errors.As(err, new(*binding.UnsentError)):
 		return OutcomeNotSent
 	}
 	// These are the servers' texts. Their gRPC codes are ambiguous: "unhealthy cluster"

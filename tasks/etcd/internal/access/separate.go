@@ -71,7 +71,7 @@ func (a *Cluster) areSeparate(ctx context.Context, first, second listAnswer) boo
 	if !first.mayBeSeparateFrom(second) {
 		return false
 	}
-	return first.memberID() != second.memberID() || a.areTwoProcesses(ctx, first, second)
+	return first.memberID() != second.memberID() || a.Searching().areTwoProcesses(ctx, first, second)
 }
 
 // describeSeparate says that the answers with one cluster ID come from several clusters; "" if they do not.
@@ -145,7 +145,7 @@ func (a *Cluster) readInstance(ctx context.Context, answers []listAnswer) Instan
 	found.Endpoints = lists.Filter(a.Endpoints, func(endpoint string) bool {
 		return slices.ContainsFunc(answers, func(s listAnswer) bool { return s.endpoint == endpoint })
 	})
-	own := *a
+	own := a.Searching()
 	own.pool, own.SharedToken = &clientPool{}, KeptToken(engine.Look{}) // a login to one cluster is not valid for another
 	_ = own.ReadFrom(ctx, found.Endpoints[0], found.readUse)            // a cluster that does not tell counts as used
 	return found

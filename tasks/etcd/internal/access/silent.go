@@ -10,7 +10,7 @@ import (
 
 // beginRound returns a copy of a whose reads belong to one round. The caller ends that round.
 func (a *Cluster) beginRound() *Cluster {
-	pending := *a
+	pending := a.Searching()
 	pending.pool = &clientPool{}
 	pending.round = nil
 	once := *a

@@ -21,7 +21,8 @@ import (
 )
 
 // Stream sends one request on a new gRPC stream, with the metadata of ctx, and gives each answer to receive while its
-// bytes arrive. receive must read the answer to its end. Stream returns only with an error.
+// bytes arrive. receive must read the answer to its end. Stream returns only with an error. It does not
+// decode the answers, so it is only for reads, and receive must check the cluster ID of each answer.
 //
 // It uses HTTP/2 directly, on a connection of its own, because gRPC's client keeps a message in memory until it is
 // complete. One answer of a watch can have a thousand revisions, or 2 GiB.

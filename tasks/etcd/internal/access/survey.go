@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
@@ -98,6 +99,8 @@ func (a *Cluster) SurveyWithRetries(ctx context.Context, tries, most int) world.
 		enough := c.Known && b.Healthy >= b.Quorum && (!s.late || try >= tries)
 		if enough || !s.hopeful || try >= most || ctx.Err() != nil {
 			c.Outage = outage
+			a.Binding.Follow(c)
+			binding.NoteSurvey(a.Look, a.via, a.Endpoints, c)
 			return c
 		}
 		if b.LacksQuorum() && time.Since(s.began) > a.Elections.Timeout() { // else reads failed at a change of the leader
@@ -121,7 +124,7 @@ func (a *Cluster) recallOrSurvey(ctx context.Context) surveyed {
 	if url := a.versionAt; url != "" {
 		go a.versions.read(ctx, *a, url)
 	}
-	once, began := a.beginRound(), time.Now()
+	once, began := a.Searching().beginRound(), time.Now()
 	once.Reads = &quorumReads{}
 	s := once.surveyOnce(ctx)
 	once.round.End(ctx)
@@ -228,7 +231,8 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		}
 		seen[m.ID] = f
 	}
-	dropOtherLogs(seen, func(endpoint string) (uint64, error) { return a.readCommitted(outer, endpoint) })
+	chosen := a.withBinding(binding.To(c.ID))
+	dropOtherLogs(seen, func(endpoint string) (uint64, error) { return chosen.readCommitted(outer, endpoint) })
 	s, perhaps := surveyed{List: list}, 0
 	for i, m := range list.Members {
 		f, endpoint := seen[m.ID], heard.findEndpoint(id, m.ID)
@@ -247,9 +251,9 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		}
 	}
 	fillMembers(&c, seen)
-	a.markLosses(outer, &c, collectProgress(seen))
+	chosen.markLosses(outer, &c, collectProgress(seen))
 	if slices.Contains(withoutAlarms, c.Version) {
-		a.addAlarms(ctx, &c)
+		chosen.addAlarms(ctx, &c)
 	}
 	s.cluster, s.hopeful = c, perhaps >= c.Budget().Quorum
 	return s

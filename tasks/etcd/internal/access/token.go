@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/silence"
 )
@@ -42,6 +43,9 @@ type sharedToken struct {
 	own    map[string]string // by the target of the connection that has logged in
 	logins []string          // the targets at which a login is under way
 	ended  chan struct{}     // closed when one of them ends
+
+	clusterID string   // of the inventory; "" if it states none
+	foreign   []string // the tokens of other clusters
 }
 
 // KeptToken is the login that the engine keeps: for the run, or for the task alone.
@@ -139,7 +143,29 @@ func (l *sharedToken) write(target, token string) {
 	if l.own == nil {
 		l.own = map[string]string{}
 	}
-	l.token, l.known, l.own[target] = token, true, token
+	l.own[target] = token
+	if !slices.Contains(l.foreign, token) {
+		l.token, l.known = token, true
+	}
+}
+
+// expect sets the cluster whose tokens are shared; "" means any.
+func (l *sharedToken) expect(clusterID string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.clusterID = memberlist.CanonicalID(clusterID)
+}
+
+// noteIssuer keeps the token of another cluster from being shared. An old cluster accepts the same password, but the
+// right cluster might never answer a request with that token; see ForgetLogin.
+func (l *sharedToken) noteIssuer(login *pb.AuthenticateResponse) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	issuer := login.GetHeader().GetClusterId()
+	isComparable := issuer != 0 && l.clusterID != ""
+	if isComparable && memberlist.HexID(issuer) != l.clusterID {
+		l.foreign = append(l.foreign, login.Token)
+	}
 }
 
 // ReadOwn returns the token of the last login for a connection; "" if there is none.
@@ -270,6 +296,7 @@ func (a *Cluster) authenticate(ctx context.Context, cc *grpc.ClientConn) (string
 	if rpctypes.Error(err) == rpctypes.ErrAuthNotEnabled {
 		return "", nil
 	}
+	a.SharedToken.noteIssuer(resp)
 	return resp.GetToken(), err
 }
 
