@@ -113,7 +113,8 @@ func TestLabTwoClusters(t *testing.T) {
 		c.typeLine(0, c.findPrinted(ways, "`(etcdplay init [^`]* "+c.name+".service)`")+" >"+file)
 		c.typeLine(0, `printf 'backup "nas" {\n directory = "/srv/backups"\n host = "`+c.memberName(1)+`"\n}\n' >>`+file)
 		timer := "etcdplay-backup-" + c.findPrinted(readText(t, filepath.Join(c.files, file)), `cluster "(.*)"`)
-		c.play(0, "schedule backup --yes --on "+c.memberName(1))
+		schedule := "schedule backup --yes --on " + c.memberName(1)
+		c.play(0, schedule)
 		timers = append(timers, timer)
 		c.play(0, "check --json", "Another cluster is installed", other.name+".service (cluster ")
 
@@ -127,12 +128,19 @@ func TestLabTwoClusters(t *testing.T) {
 		const restore = " restore-v3 --var snapshot=latest --var even_if_healthy=true"
 		typed := c.findPrinted(c.play(0, "plan"+restore), `to be typed += (.*)`)
 		c.play(0, "run"+restore+" --yes --confirm '"+typed+"'")
+		id := c.shell(1, "printf %x $("+c.ctl(1)+" get owner -w fields | awk '/ClusterID/ { print $3 }')")
+		c.typeLine(0, `sed -i -E 's/^( +id +=).*/\1 "`+id+`"/' `+file)
+		c.play(0, schedule) // the timer needs the new cluster ID
 		c.checkKey()
 		checkUntouched()
 	}
-	main.shell(1, "systemctl start "+strings.Join(timers, " "))
 	for _, timer := range timers {
-		main.shell(1, "test $(ls /srv/backups/"+strings.TrimPrefix(timer, "etcdplay-backup-")+"/*.json | wc -l) -ge 2")
+		list := "ls /srv/backups/" + strings.TrimPrefix(timer, "etcdplay-backup-")
+		before := main.shell(1, list)
+		main.shell(1, fmt.Sprintf("systemctl is-active %s.timer && systemctl start %[1]s || ! journalctl -u %[1]s", timer))
+		if main.shell(1, list) == before {
+			t.Errorf("%s has made no backup", timer)
+		}
 	}
 }
 
