@@ -149,7 +149,7 @@ func (l *lab) repairAtTerminal() {
 	}
 	l.whole(1, 2, 3)
 	for range 5 { // for the times in the log
-		out := l.etcdplay(7, "check", "--no-color")
+		out := l.etcdplay(1, "check", "--no-color")
 		if strings.Count(out, "WARNING") != 1 || !strings.Contains(out, "(tmpfs)") {
 			l.t.Errorf("want only the warning about the tmpfs of host 1:\n%s", out)
 		}
