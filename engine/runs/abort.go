@@ -39,6 +39,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		err = errAborted
 		if repetition == "" {
 			err = w.runPhases(ctx, evaluate.NewScope(r.Identity))
+			m.noteForgottenCleanup()
 		}
 		hooksErr = m.endHooks(ctx, err)
 	}

@@ -129,6 +129,17 @@ func (p *runPhase) noteUnevaluated(t *engine.Task, err error) {
 	}
 }
 
+// noteForgottenCleanup notes the failed always tasks of called playbooks that the abort has not come to. Once the
+// caller's phase has run its own cleanup, the call counts as not run.
+func (r *runner) noteForgottenCleanup() {
+	forgotten := lists.Filter(r.past.ListFailedAlways(), func(address string) bool {
+		_, hasRun := r.results[address]
+		isNamed := evaluate.BelongsTo(address, slices.Concat(r.owing, r.skipped))
+		return CallPath(address) != "" && !hasRun && !isNamed
+	})
+	r.noteSkipped("They have failed in a called playbook that the run has since left.", forgotten...)
+}
+
 // noteSkipped notes cleanup tasks that were not run. why is a sentence.
 func (r *runner) noteSkipped(why string, tasks ...string) {
 	if len(tasks) == 0 {

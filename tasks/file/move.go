@@ -106,7 +106,8 @@ func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveR
 	}
 	r := a.results(s)
 	if !r.Moved {
-		return engine.Planned{Summary: fmt.Sprintf("%q: does not exist, nothing to move", r.From)}, r
+		isRefused := !a.MissingOK && !s.To.Exists // the guard is asked only about a needed change
+		return engine.Planned{Needed: isRefused, Summary: fmt.Sprintf("%q: does not exist, nothing to move", r.From)}, r
 	}
 	planned := engine.Planned{Needed: true, Summary: fmt.Sprintf("%q -> %q", r.From, r.To)}
 	if a.From == p.Cluster.DataDir {

@@ -161,3 +161,15 @@ func (f *State) MayBeRunning(task string) bool {
 	}
 	return false
 }
+
+// ListFailedAlways returns the addresses of the changes in always blocks whose last attempt has failed.
+func (f *State) ListFailedAlways() (addresses []string) {
+	for _, a := range f.Attempts {
+		if a.Done != nil {
+			addresses = lists.Without(addresses, a.Done.Task)
+		} else if a.intent.Place == engine.InAlways {
+			addresses = lists.AppendNew(addresses, a.intent.Task)
+		}
+	}
+	return addresses
+}
