@@ -40,7 +40,7 @@ func (c Containment) WhyLeftOut(p *engine.Program, t *engine.Type, host string, 
 	if len(folders) == 0 { // the real hosts, against which a rehearsal only plans
 		return ""
 	}
-	for _, text := range textsOfKind(t, args, engine.URL) {
+	for _, text := range TextsOfKind(t, args, engine.URL) {
 		if u, err := url.Parse(text); err == nil && !isAddressOf(p, u.Hostname()) {
 			return "contacts " + u.Hostname()
 		}
@@ -49,7 +49,7 @@ func (c Containment) WhyLeftOut(p *engine.Program, t *engine.Type, host string, 
 		return ""
 	}
 	if t.Where == engine.OnHost {
-		if reach.Paths = append(reach.Paths, textsOfKind(t, args, engine.AbsPath)...); len(reach.Paths) == 0 {
+		if reach.Paths = append(reach.Paths, TextsOfKind(t, args, engine.AbsPath)...); len(reach.Paths) == 0 {
 			return "changes this machine"
 		}
 	}
@@ -95,8 +95,8 @@ func isAddressOf(p *engine.Program, name string) bool {
 	})
 }
 
-// textsOfKind returns the known texts in the arguments of a kind.
-func textsOfKind(t *engine.Type, args cty.Value, kind engine.Kind) (texts []string) {
+// TextsOfKind returns the known texts in the arguments of a kind.
+func TextsOfKind(t *engine.Type, args cty.Value, kind engine.Kind) (texts []string) {
 	for _, a := range t.Args {
 		if a.Kind != kind {
 			continue

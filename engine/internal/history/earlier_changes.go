@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -73,8 +74,27 @@ func (f *State) FindRemaining(r Repeat) (engine.Planned, cty.Value, bool) {
 		return engine.Planned{}, cty.NilVal, false
 	}
 	wasRescued := r.FollowsCleanup || f.MayHaveUndone(r.Address, r.Host)
-	results, remains := r.Task.Type.Remains(r.Args, before, r.State, wasRescued)
+	results, remains := r.Task.Type.Remains(r.Args, before, r.State, wasRescued || f.mayBePreparedAgain(r, a))
 	return engine.Planned{Summary: "already done by this run"}, results, remains
+}
+
+// mayBePreparedAgain reports whether a repeated change before the round names one of its paths, as one that writes the
+// source of a move does. Like a rescue, that change may have given the round new work.
+func (f *State) mayBePreparedAgain(r Repeat, earlier Attempt) bool {
+	paths := evaluate.TextsOfKind(r.Task.Type, r.Args, engine.AbsPath)
+	for _, other := range f.earlier {
+		precedes := other.intent.Host == r.Host && f.findFirstAttempt(other) < f.findFirstAttempt(earlier)
+		isNamed := func(path string) bool { return bytes.Contains(other.intent.Args.Value, []byte(path)) }
+		if precedes && slices.ContainsFunc(paths, isNamed) {
+			return true
+		}
+	}
+	return false
+}
+
+// findFirstAttempt returns the index of the first attempt at the same round.
+func (f *State) findFirstAttempt(a Attempt) int {
+	return slices.IndexFunc(f.Attempts, func(other Attempt) bool { return other.intent.Task == a.intent.Task })
 }
 
 // WithEarlierChange completes the results of a round that has nothing to do. If that is due to its own earlier
