@@ -1,6 +1,7 @@
 package check
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -24,6 +25,9 @@ func TestNeighbours(t *testing.T) {
 		got := lists.Find(all, func(f Finding) bool { return f.Code == code })
 		if got == nil || got.Level != c.want {
 			t.Errorf("got %+v, want %s as a %s", all, code, c.want)
+		}
+		if code == "wrong-unit" && !strings.Contains(all[0].Cure, "Correct the unit") {
+			t.Errorf("got the advice %q for the member that is down", all[0].Cure)
 		}
 		if offered := lists.FlatMap(all, func(f Finding) []Remedy { return f.Remedies }); len(offered) > 0 {
 			t.Errorf("%s: got the remedies %+v, want none", code, offered)

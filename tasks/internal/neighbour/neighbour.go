@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -39,7 +40,7 @@ type Member struct {
 
 // Host is the etcd installations of one host. It is zero if the host has no member of another cluster.
 type Host struct {
-	Own        Member // of the inventory's cluster; zero if no installation has its peer URL
+	Own        Member // of the inventory's cluster; zero if neither its peer URL nor its data was found
 	Neighbours []Member
 
 	inventoryDirs []string // the inventory's data_dir, with and without symbolic links
@@ -184,12 +185,22 @@ func identify(c engine.Cluster, host string, live world.Cluster) identity {
 func (ours identity) sort(all []Member) Host {
 	hasOurURL := func(m Member) bool { return world.SharesAddress(m.PeerURLs, ours.here) }
 	isNamed := func(m Member) bool { return hasOurURL(m) && m.Unit == ours.unit }
-	own := cmp.Or(lists.Find(all, isNamed), lists.Find(all, hasOurURL), &Member{})
-	neighbours := lists.Filter(all, func(m Member) bool { return ours.isNeighbour(m, *own) })
+	hasOurData := func(m Member) bool { return m.Unit == ours.unit && slices.Contains(ours.ids, m.ClusterID) } // as after a change of address
+	own := cmp.Or(lists.Find(all, isNamed), lists.Find(all, hasOurURL), lists.Find(all, hasOurData), &Member{})
+	neighbours := lists.Filter(lists.Map(all, withDefaultPeerURL), func(m Member) bool { return ours.isNeighbour(m, *own) })
 	if len(neighbours) == 0 {
 		return Host{}
 	}
 	return Host{Own: *own, Neighbours: neighbours}
+}
+
+// withDefaultPeerURL completes a running member that sets no peer URL, as is usual in a cluster of one member.
+func withDefaultPeerURL(m Member) Member {
+	runsSeparately := m.listensElsewhere && m.ClusterID != ""
+	if len(m.PeerURLs) == 0 && runsSeparately {
+		m.PeerURLs = []string{etcdflags.DefaultPeerURL}
+	}
+	return m
 }
 
 // isNeighbour reports whether m is a member of another cluster under another peer URL. A different URL alone does not

@@ -27,6 +27,10 @@ func TestSort(t *testing.T) {
 	onOtherAddress.listensElsewhere = true
 	oldUnit := newMember("etcd2", "", "http://10.9.0.1:7001")
 	oldUnit.Dirs = eventsMember.Dirs
+	single := newMember("etcd-app", "a", "")
+	single.PeerURLs, single.listensElsewhere = nil, true
+	proxy, atOurURL := single, single
+	proxy.ClusterID, atOurURL.listensElsewhere = "", false
 	for name, c := range map[string]struct {
 		id   string
 		all  []Member
@@ -34,6 +38,10 @@ func TestSort(t *testing.T) {
 	}{
 		"beside the member":         {"e", []Member{mainMember, eventsMember}, true},
 		"beside it, without IDs":    {"", []Member{newMember("etcd", "", "http://10.0.0.1:2380"), eventsMember}, true},
+		"no peer URL, beside it":    {"e", []Member{single, eventsMember}, true},
+		"no peer URL, alone":        {"e", []Member{single}, false},
+		"no peer URL, and no data":  {"e", []Member{proxy, eventsMember}, false},
+		"no peer URL, at our port":  {"e", []Member{atOurURL, eventsMember}, false},
 		"alone, with another ID":    {"e", []Member{mainMember}, true},
 		"alone, in another unit":    {"", []Member{newMember("etcd-main", "", "http://10.0.0.1:2380")}, true},
 		"alone, on another address": {"e", []Member{onOtherAddress}, true},
@@ -50,6 +58,20 @@ func TestSort(t *testing.T) {
 		if (len(got) == 1) != c.want {
 			t.Errorf("%s: got %v, want a neighbour: %t", name, got, c.want)
 		}
+	}
+}
+
+// A new address needs a new certificate, which the two clusters may share.
+func TestMovedMemberKeepsSharedFiles(t *testing.T) {
+	cluster := engine.Cluster{ID: "e", Unit: eventsMember.Unit, PeerURLs: map[string][]string{"h": {"http://10.9.0.1:2382"}}}
+	h := identify(cluster, "h", world.Cluster{}).sort([]Member{mainMember, eventsMember})
+	renewal := Change{Type: &engine.Type{}, Paths: []string{"/etc/ssl/etcd/member.pem"}}
+	if hit := h.findHit(mainMember, renewal); hit != "" {
+		t.Errorf("the renewal is refused because of %s", hit)
+	}
+	upgrade := Change{Type: &engine.Type{Purpose: engine.ReplacesProgram}}
+	if h.findSharedEffect(mainMember, upgrade) == "" {
+		t.Error("there is no warning about the shared binary")
 	}
 }
 

@@ -308,6 +308,7 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 	pool := newReadingPool(ui, specs)
 	var unread map[string]error
 	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindMember(pool, specs))
+	site.DropOtherClusters(d.Found, unread, specs)
 	noteOthersOnHosts(ctx, ui, pool, specs, *d)
 	for _, spec := range specs {
 		if err := unread[spec.Name]; err != nil {

@@ -88,6 +88,7 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 		d.Outsider = d.address.Host
 	}
 	d.keepObservations(plain, seen)
+	site.DropOtherClusters(d.Found, d.Unread, plain)
 	specs, err := listHosts(d.Draft)
 	if err != nil {
 		return nil, err

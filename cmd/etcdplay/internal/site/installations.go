@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -87,9 +88,11 @@ func ReadInstallations(ctx context.Context, specs []engine.HostSpec, later time.
 // ReadMembers returns how etcd is installed on the hosts of the members that answer in time.
 func ReadMembers(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory, c engine.Cluster) map[string]engine.Installation {
 	unit := inv.StatedUnit(c.Name)
-	found, _ := ReadInstallations(ctx, MemberHosts(c, inv.Hosts(c)), laterHosts, func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
+	specs := MemberHosts(c, inv.Hosts(c))
+	isChosenByURL := func(spec engine.HostSpec) bool { return cmp.Or(spec.Unit, unit) == "" && inv.StatesPeerURLs(spec.Name) }
+	found, unread := ReadInstallations(ctx, specs, laterHosts, func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
 		find := FindInstallation(pool, unit)
-		if cmp.Or(spec.Unit, unit) == "" && inv.StatesPeerURLs(spec.Name) {
+		if isChosenByURL(spec) {
 			find = FindMember(pool, nil)
 		}
 		i, err := find(ctx, spec)
@@ -101,6 +104,7 @@ func ReadMembers(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory
 		}
 		return i, err
 	})
+	DropOtherClusters(found, unread, lists.Filter(specs, isChosenByURL))
 	return found
 }
 

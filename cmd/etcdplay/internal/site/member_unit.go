@@ -38,10 +38,14 @@ func FindMember(pool *hosts.Pool, all []engine.HostSpec) Finder {
 		isAnother := func(i engine.Installation) bool { return i.HasMember() && i.DataDir != usual.DataDir }
 		hasSeveral := usual.HasMember() && slices.ContainsFunc(there, isAnother)
 		if sharesMachine || hasSeveral {
-			return engine.Installation{}, cmp.Or(listErr, fmt.Errorf("no etcd on the host has the member's peer URL %s", prose.List(spec.Member.PeerURLs)))
+			return engine.Installation{}, cmp.Or(listErr, explainNoMember(spec))
 		}
 		return usual, usualErr // addresses change
 	}
+}
+
+func explainNoMember(spec engine.HostSpec) error {
+	return fmt.Errorf("no etcd on the host has the member's peer URL %s", prose.List(spec.Member.PeerURLs))
 }
 
 // chooseMember returns the installation with the member's peer URL, or else the only one with its name; nil if there is
@@ -59,4 +63,27 @@ func chooseMember(m engine.MemberSpec, usual engine.Installation, there []engine
 		return &usual // the same member, such as the process of a static pod, or an old unit
 	}
 	return own
+}
+
+// DropOtherClusters is for a host on which the member's unit or settings are lost, so that its only etcd is that of another
+// cluster. That etcd has the member's address with another peer port, and a unit that no recognized member has. The host
+// moves from found to unread, so it gets the unit of the other members.
+func DropOtherClusters(found map[string]engine.Installation, unread map[string]error, specs []engine.HostSpec) {
+	recognized := lists.Filter(specs, func(h engine.HostSpec) bool {
+		return found[h.Name].Unit != "" && world.SharesAddress(found[h.Name].Member.PeerURLs, h.Member.PeerURLs)
+	})
+	if len(recognized) == 0 {
+		return
+	}
+	units := lists.Map(recognized, func(h engine.HostSpec) string { return found[h.Name].Unit })
+	for _, h := range specs {
+		i := found[h.Name]
+		addresses := lists.Map(h.Member.PeerURLs, locality.HostOf)
+		hasAddress := slices.ContainsFunc(i.Member.PeerURLs, func(u string) bool { return slices.Contains(addresses, locality.HostOf(u)) })
+		hasOtherPort := hasAddress && !world.SharesAddress(i.Member.PeerURLs, h.Member.PeerURLs)
+		if hasOtherPort && !slices.Contains(units, i.Unit) {
+			delete(found, h.Name)
+			unread[h.Name] = explainNoMember(h)
+		}
+	}
 }

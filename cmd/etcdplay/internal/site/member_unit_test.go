@@ -28,3 +28,25 @@ func TestChooseMember(t *testing.T) {
 		}
 	}
 }
+
+func TestDropOtherClusters(t *testing.T) {
+	at := func(url string) engine.MemberSpec { return engine.MemberSpec{PeerURLs: []string{url}} }
+	specs := []engine.HostSpec{{Name: "a", Member: at("http://a:2382")}, {Name: "b", Member: at("http://b:2382")}}
+	for name, c := range map[string]struct {
+		urlOfA, unit, url string
+		isKept            bool
+	}{
+		"another cluster":   {"http://a:2382", "etcd.service", "http://b:2380", false},
+		"an unusual unit":   {"http://a:2382", "etcd.service", "http://b:2382", true},
+		"a changed port":    {"http://a:2382", "etcd-events.service", "http://b:2380", true},
+		"a changed address": {"http://a:2382", "etcd.service", "http://old:2382", true},
+		"all ports changed": {"http://a:2380", "etcd.service", "http://b:2380", true},
+	} {
+		found := map[string]engine.Installation{"a": {Unit: "etcd-events.service", Member: at(c.urlOfA)}, "b": {Unit: c.unit, Member: at(c.url)}}
+		unread := map[string]error{}
+		DropOtherClusters(found, unread, specs)
+		if !found["a"].HasMember() || found["b"].HasMember() != c.isKept || (unread["b"] == nil) != c.isKept {
+			t.Errorf("%s: got %v, want b kept: %t", name, found, c.isKept)
+		}
+	}
+}

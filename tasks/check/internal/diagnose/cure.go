@@ -65,6 +65,7 @@ const (
 	RemoveForNewAddress
 	RemoveUnlistedLearner
 	ListHostAsMember
+	CorrectUnitFirst
 	StartAndAddHost
 
 	// For the PeerFaults of a finding.

@@ -51,12 +51,14 @@ type judge struct {
 	steps   recovery.Steps // all that may help
 
 	peerFaults []PeerFault
+
+	isMistaken bool // the inventory names the unit or the data of another cluster
 }
 
 // Judge finds what is wrong. The same facts always have the same diagnosis.
 func Judge(f facts.Facts) *Diagnosis {
 	j := &judge{Diagnosis: Diagnosis{Facts: f}}
-	isMistaken := j.judgeMistakenHosts()
+	j.isMistaken = j.judgeMistakenHosts()
 	j.noteReinstalled()
 	j.ID = j.findClusterID()
 	j.Status = j.findStatus()
@@ -110,7 +112,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	}
 	j.judgeOutsider()
 	for _, found := range j.Findings {
-		if isMistaken {
+		if j.isMistaken {
 			found.takeRuns(func(Remedy) bool { return true })
 		}
 		j.addPreparations(found)

@@ -157,6 +157,8 @@ func (j *judge) adviseWithoutHost(f *Finding, machine *recovery.Machine) {
 		f.advise(RemoveUnlessJoining)
 	case j.findSuccessor(m) != "":
 		f.advise(RemoveForNewAddress)
+	case m.Host != "" && j.isMistaken:
+		f.advise(CorrectUnitFirst).require(NeedSettings)
 	case m.Host != "": // a host of the inventory that is not among its members
 		f.advise(ListHostAsMember).require(NeedSettings)
 	default:

@@ -23,12 +23,8 @@ func (g *Reading) isClusterEmpty() bool {
 func (g *Reading) findUnusedData(ctx context.Context, r conn.Reader, h *hostReader) (found []facts.UnusedData) {
 	var wals []string
 	h.runProbes(ctx, r, func(r conn.Reader) { wals = h.newProbe(r).FindOtherLogs(ctx) })
-	for _, wal := range lists.Without(wals, h.listForeignWALs()...) {
-		member := path.Dir(wal)
-		unused := facts.UnusedData{Dir: path.Dir(member)}
-		if path.Base(member) != "member" || unused.Dir == h.DataDir {
-			continue
-		}
+	for _, dir := range h.listUnclaimedDirs(wals) {
+		unused := facts.UnusedData{Dir: dir}
 		var data snapshot.Holdings
 		if !g.options.SkipData {
 			data, _ = snapshot.ReadHoldings(ctx, r, unused.Dir, "", true) // data that cannot be read may have keys
@@ -41,6 +37,17 @@ func (g *Reading) findUnusedData(ctx context.Context, r conn.Reader, h *hostRead
 		}
 	}
 	return found
+}
+
+// listUnclaimedDirs returns the data directories of those WALs that belong neither to the member nor to another cluster.
+func (h *hostReader) listUnclaimedDirs(wals []string) (dirs []string) {
+	for _, wal := range lists.Without(h.withoutNeighbours(wals), h.listForeignWALs()...) {
+		member := path.Dir(wal)
+		if path.Base(member) == "member" && path.Dir(member) != h.DataDir {
+			dirs = append(dirs, path.Dir(member))
+		}
+	}
+	return dirs
 }
 
 // mayBeMeant reports whether data may have the keys of the member with these peer URLs. Data whose member has another

@@ -1,10 +1,22 @@
 package gather
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
+
+func TestDataOfStoppedNeighbourIsNotUnused(t *testing.T) {
+	host := &facts.Host{DataDir: "/var/lib/etcd-events", Neighbours: facts.Neighbours{Dirs: []string{"/var/lib/etcd"}}}
+	h := &hostReader{Host: host, seen: &inspect.Host{}}
+	got := h.listUnclaimedDirs([]string{"/var/lib/etcd/member/wal", "/var/lib/etcd-events/member/wal", "/var/lib/etcd-events/restored/member/wal"})
+	if want := []string{"/var/lib/etcd-events/restored"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
 
 func TestMayBeMeant(t *testing.T) {
 	const own = "http://10.0.0.1:2380"

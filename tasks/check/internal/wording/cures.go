@@ -53,6 +53,7 @@ var cures = map[diagnose.CureKind]string{
 	diagnose.RemoveForNewAddress:    "Its host has a different address now, and no longer has the member's data. Remove the member, so that the host can join again.",
 	diagnose.RemoveUnlistedLearner:  "It is not among the members in the inventory. Remove it, unless somebody is adding it right now.",
 	diagnose.ListHostAsMember:       "Add its host to members in the inventory, so that the check reads it too.",
+	diagnose.CorrectUnitFirst:       "Correct the unit and data_dir in the inventory, so that the check can read the hosts.",
 	diagnose.StartAndAddHost:        "Start its host and etcd again. Add the host to the inventory, so that the check reads it too.",
 
 	diagnose.MoveAddresses:        "If the inventory is right, move the members to their new addresses.",
