@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
-var releases = []string{"3.4", "3.5", "3.6", "3.7"}
+var testedReleases = []string{"3.4", "3.5", "3.6", "3.7"}
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == onhost.Command {

@@ -13,7 +13,7 @@ import (
 
 // TestSalvage has a sample of the damages of BenchmarkDamages, and one case for each kind of base.
 func TestSalvage(t *testing.T) {
-	for i, release := range releases {
+	for i, release := range testedReleases {
 		t.Run(release, func(t *testing.T) {
 			h := writeHistory(t, release, i%2 == 0)
 			for seed, d := range damages {

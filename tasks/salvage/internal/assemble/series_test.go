@@ -33,7 +33,7 @@ func (all tallies) add(name string, o outcome) {
 
 // BenchmarkDamages salvages one seeded damage in each iteration, and prints the rates. It fails if "complete" is false.
 func BenchmarkDamages(b *testing.B) {
-	for i, release := range releases {
+	for i, release := range testedReleases {
 		b.Run(release, func(b *testing.B) {
 			h, all := writeHistory(b, release, i%2 == 1), tallies{}
 			bbolt := filepath.Join(b.TempDir(), "bbolt")
@@ -93,7 +93,7 @@ func revertMetaPage(t testing.TB, bbolt string, w wreck) (o outcome) {
 // damages, and shows that a wrong base is refused even where no later row would contradict it.
 func BenchmarkBases(b *testing.B) {
 	const perCommit = 10 // damages, for one reading of the WAL
-	for i, release := range releases {
+	for i, release := range testedReleases {
 		b.Run(release, func(b *testing.B) {
 			h, all := writeHistory(b, release, i%2 == 0), map[string]int{}
 			kinds := slices.DeleteFunc(slices.Clone(damages), func(d damage) bool { return strings.Contains(d.name, "WAL") })
