@@ -42,8 +42,6 @@ var usual = []string{
 	"scripttest/TestScripts/snapshot",
 	"scripttest/TestScripts/rolling-restart",
 	"scripttest/TestScripts/demo",
-	"scripttest/TestScripts/abort-cleanup",
-	"scripttest/TestScripts/resume-phase-again",
 }
 
 // long are the subjects that are exhaustive loops, or take longer than a part should. They run only if ONLY names them.

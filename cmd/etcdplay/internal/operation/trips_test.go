@@ -41,7 +41,7 @@ func TestTrips(t *testing.T) {
 		if err != nil || !r.Cluster.Known {
 			t.Fatal("check:", err, r.Cluster.Why)
 		}
-		count("check", 11) // four of them measure the speed
+		count("check", 12) // four measure the speed; one looks for unused data, because this cluster has no keys
 	})
 	countTrips(t, "restart", line, planAndRun(b, 21, 42))
 	failed, err := box.Host(t.Context(), "demo-etcd-2")
