@@ -90,6 +90,7 @@ const (
 	RevertsSettings Purpose = "reverts settings" // to those before the run
 	MovesData       Purpose = "moves data"
 	SetsOwner       Purpose = "sets an owner" // of what the argument path names
+	RebootsHost     Purpose = "reboots a host"
 )
 
 // A plan recognizes a playbook's job by these purposes too, and refuses it where another tool has its own way for that job.

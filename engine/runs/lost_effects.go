@@ -37,7 +37,9 @@ type phaseEffects struct {
 // checkEffects checks, once in this walk, the effects of the phase on the task's host.
 // errGone means that some tasks have to be run again first.
 func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
-	if x.past.ProcessCount == 0 || x.host == "" || x.place != engine.InPhase || x.inHook() || x.runsAgain {
+	isResumed := x.past.ProcessCount > 0
+	isInOrder := x.place == engine.InPhase && !x.inHook() && !x.runsAgain
+	if !isResumed || !isInOrder || x.host == "" {
 		return nil
 	}
 	x.mu.Lock()

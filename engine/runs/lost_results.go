@@ -123,8 +123,8 @@ func (x *taskRun) readLost(ctx context.Context, recorded cty.Value) cty.Value {
 			return cty.NilVal, err
 		}
 		results := x.t.Type.Report(x.plain, state)
-		if x.t.Retry != nil && x.t.Retry.Until != nil {
-			if err := x.checkUntil(x.t.Retry.Until, results); err != nil {
+		if x.hasUntil() {
+			if err := x.checkUntil(results); err != nil {
 				return cty.NilVal, err
 			}
 		}

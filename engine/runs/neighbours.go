@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // guardNeighbours refuses a change that would hit another cluster on the same host. The plan cannot do that for
@@ -14,7 +15,8 @@ func (x *taskRun) guardNeighbours(ctx context.Context, look engine.Look, planned
 		return nil
 	}
 	x.mu.Lock()
-	cluster := x.world.Clone().Cluster
+	withoutHosts := world.World{Cluster: x.world.Cluster}
+	cluster := withoutHosts.Clone().Cluster
 	x.mu.Unlock()
 	look.Warn = func(string, string) {} // warnings are for the decision on the plan
 	units, paths := evaluate.ListTargets(x.t.Type, x.plain, look.Cluster, planned)

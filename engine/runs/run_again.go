@@ -67,14 +67,15 @@ func (x *taskRun) failOpen(ctx context.Context, l history.IntentLine) (v cty.Val
 // confirmSecondRun asks before a resume repeats a command with repeatable = false that has taken effect.
 func (x *taskRun) confirmSecondRun(ctx context.Context) (isDone bool, err error) {
 	earlier, hasRun := x.past.FindEarlierIntent(x.address)
-	if !hasRun || !x.forbidsRepetition(earlier) || x.runsAgain || x.place != engine.InPhase {
+	hasConsent := x.runsAgain || x.mayRepeat
+	if !hasRun || !x.forbidsRepetition(earlier) || hasConsent || x.place != engine.InPhase {
 		return false, nil
 	}
 	isDone, err = x.decide(ctx, "A command would run twice", Question{
 		Text:  x.address + " has already run, and sets repeatable = false. It is due again, because its check has failed or a cleanup may have undone it. Run it again?",
 		Typed: history.RunAgainText(x.address), Done: doneAnswer,
 	})
-	x.runsAgain = err == nil && !isDone
+	x.mayRepeat = err == nil && !isDone
 	return isDone, err
 }
 
@@ -179,6 +180,9 @@ func (x *taskRun) withoutAnswer(ctx context.Context) (cty.Value, error) {
 	if isOpen, _ := x.checkPostconditions(results); isOpen && need == "" {
 		need = "The output of the interrupted command is lost, so its postcondition cannot be checked."
 	}
+	if need == "" && x.isUntilLost(results) {
+		need = "The output of the interrupted command is lost, so its retry condition cannot be checked."
+	}
 	return results, x.offerToRunAgain(ctx, results, need)
 }
 
@@ -246,8 +250,8 @@ func (x *taskRun) decide(ctx context.Context, summary string, q Question) (isDon
 	return false, engine.Tag(engine.Diagnostics{finding}, errors.Join(errPaused, ErrDrift, err))
 }
 
-// adviseOnAnswers returns sentences with the commands that answer q without a terminal. The commands repeat this
-// process's earlier answers, because the next process will have lost the same secrets.
+// adviseOnAnswers returns sentences with the commands that answer q. The commands repeat this process's earlier answers,
+// because the next process will have lost the same secrets. They lack --yes, which would also answer other questions.
 func (x *taskRun) adviseOnAnswers(q Question) (text string) {
 	x.confirming.Lock()
 	defer x.confirming.Unlock()

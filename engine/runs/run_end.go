@@ -192,6 +192,12 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		x.opaque = true
 		x.mu.Unlock()
 	}
+	if x.isUntilLost(results) {
+		x.warn(engine.Diagnostic{
+			Severity: engine.Warning, Summary: "A retry condition was not checked",
+			Detail: "The until condition of " + x.address + " needs a lost result. Check the task's effect manually.",
+		})
+	}
 	isOpen, ds := x.checkPostconditions(results)
 	switch {
 	case ds.HasErrors() || !isOpen:

@@ -183,7 +183,8 @@ type taskRun struct {
 	holds   []string          // the hosts whose hooks have begun for it
 	round   *groupedRound     // nil if it runs no hooks
 
-	runsAgain      bool // it is a command that has taken effect, and the operator has it run again
+	runsAgain      bool // it is a command that has taken effect, and the operator has it run out of order for its output
+	mayRepeat      bool // see confirmSecondRun
 	isDeclaredDone bool // see takeAsDone
 }
 

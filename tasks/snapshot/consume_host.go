@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -124,7 +125,7 @@ func (q restoreRequest) restoreStandIn(ctx context.Context, root onhost.Root) (m
 	if err := m.checkDatabase(restored, q); err != nil {
 		return m, err
 	}
-	if err := errors.Join(syncTree(log), syncDir(filepath.Dir(log)), syncTree(dir), syncDir(filepath.Dir(dir))); err != nil {
+	if err := errors.Join(syncTree(log), journal.SyncDir(filepath.Dir(log)), syncTree(dir), journal.SyncDir(filepath.Dir(dir))); err != nil {
 		return m, err
 	}
 	return m, writeDurably(filepath.Join(dir, pendingMarkerName), m)
@@ -134,7 +135,7 @@ func (q restoreRequest) restoreStandIn(ctx context.Context, root onhost.Root) (m
 func completeDatabase(dir string, m Marker) error {
 	database, standIn := filepath.Join(dir, databaseIn), filepath.Join(dir, standInName)
 	// After a power failure, the changed file must not be found under the name of the snapshot.
-	if err := errors.Join(syncDir(filepath.Dir(database)), syncDir(filepath.Dir(dir))); err != nil {
+	if err := errors.Join(journal.SyncDir(filepath.Dir(database)), journal.SyncDir(filepath.Dir(dir))); err != nil {
 		return err
 	}
 	info, err := os.Stat(database)
@@ -150,18 +151,18 @@ func completeDatabase(dir string, m Marker) error {
 		if err := dbfile.TakeOver(database, standIn); err != nil {
 			return err
 		}
-		if err := errors.Join(os.Chmod(database, 0o600), syncDir(database)); err != nil {
+		if err := errors.Join(os.Chmod(database, 0o600), journal.SyncDir(database)); err != nil {
 			return err
 		}
 		if err := os.Remove(standIn); err != nil {
 			return err
 		}
 	}
-	if err := syncDir(filepath.Dir(database)); err != nil {
+	if err := journal.SyncDir(filepath.Dir(database)); err != nil {
 		return err
 	}
 	if err := os.Rename(filepath.Join(dir, pendingMarkerName), filepath.Join(dir, MarkerName)); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return journal.SyncDir(dir)
 }

@@ -261,12 +261,7 @@ func (r Record) install(part, final string) error {
 	if err := os.Remove(part); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(final))
-}
-
-// syncDir syncs a directory or a file to disk.
-func syncDir(p string) error {
-	return journal.SyncDir(p)
+	return journal.SyncDir(filepath.Dir(final))
 }
 
 // writeDurably writes a new file of JSON, and syncs it and its directory to disk.
@@ -283,5 +278,5 @@ func writeDurably(p string, v any) error {
 	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(p))
+	return journal.SyncDir(filepath.Dir(p))
 }

@@ -15,6 +15,7 @@ import (
 	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -53,7 +54,7 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if err := m.checkDatabase(filepath.Join(dir, databaseIn), q); err != nil {
 		return m, err
 	}
-	if err := errors.Join(syncTree(log), syncDir(filepath.Dir(log)), syncTree(dir)); err != nil {
+	if err := errors.Join(syncTree(log), journal.SyncDir(filepath.Dir(log)), syncTree(dir)); err != nil {
 		return m, err
 	}
 	of := dir
@@ -71,7 +72,7 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 			return m, err
 		}
 	}
-	return m, syncDir(filepath.Dir(dir))
+	return m, journal.SyncDir(filepath.Dir(dir))
 }
 
 // open opens the snapshot. One that is packed is unpacked on the disk of the new data.
@@ -149,7 +150,7 @@ func restoreFile(f dbfile.Snapshot, c etcdutl.RestoreConfig) error {
 	c.SnapshotPath = f.Path
 	c.InitialMmapSize = uint64(f.Size) + 64<<20 // the default of 10 GiB fails if the address space is limited
 	stop := onhost.KeepSyncing(func() error {
-		if err := syncDir(filepath.Join(c.OutputDataDir, databaseIn)); !errors.Is(err, fs.ErrNotExist) {
+		if err := journal.SyncDir(filepath.Join(c.OutputDataDir, databaseIn)); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
@@ -213,6 +214,6 @@ func syncTree(dir string) error {
 		if err != nil {
 			return err
 		}
-		return syncDir(p)
+		return journal.SyncDir(p)
 	})
 }

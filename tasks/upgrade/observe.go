@@ -57,7 +57,7 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 const (
 	firstRepaired    = "3.5.26" // it repairs the members in its database
 	firstV3Store     = "3.6"    // it has its members from there
-	firstWithoutAPI2 = "3.7"    // it cannot read requests of API 2 at all
+	firstWithoutAPI2 = "3.7"    // it cannot read requests of the v2 API at all
 	firstTolerant    = "3.7.4"  // it skips those that etcd 3.5 wrote by itself
 )
 

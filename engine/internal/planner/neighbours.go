@@ -26,10 +26,7 @@ func (w *planWalk) planNeighbours(ctx context.Context, t *engine.Task, e *Entry,
 	if err != nil {
 		return nil // the observation of a task reports it, and the run asks the guard again
 	}
-	look := w.env.NewLook(w.program, host.Reader)
-	if w.resumed != nil && w.resumed.past.Replaced {
-		look.Cluster.ID = "" // the inventory has the ID from before the restore
-	}
+	look := w.newLook(host.Reader)
 	look.Warn = func(summary, detail string) { w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}}) }
 	units, paths := evaluate.ListTargets(t.Type, args, look.Cluster, planned)
 	err = w.env.GuardNeighbours(ctx, look, w.plan.Cluster, t.Type, units, paths)

@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
 // Change is what one task is about to change on a host.
@@ -132,7 +131,7 @@ func isWithin(p, dir string) bool { return strings.HasPrefix(p+"/", dir+"/") }
 
 // findSharedEffect says how a change of what both clusters use affects a neighbour; "" if it does not.
 func (h Host) findSharedEffect(n Member, c Change) string {
-	if c.Type.Name == systemd.Reboot().Name {
+	if c.Type.Purpose == engine.RebootsHost {
 		return "The reboot stops that member too, and this plan does not count that cluster's quorum. Check that cluster first."
 	}
 	replacesOwn := c.Type.Purpose == engine.ReplacesProgram && overlap(n.Binaries, h.Own.Binaries)
