@@ -34,6 +34,11 @@ type Source struct {
 	Begin, End time.Time
 	Revision   int64
 
+	// What Compare can use besides. Each is zero if it is not known.
+	KeysHash string `json:",omitempty"` // of the keys and values at Revision
+	Applied  uint64 `json:",omitempty"` // the last raft index that the source includes
+	WAL      *WAL   `json:",omitempty"`
+
 	Playbook string
 	Vars     []string // that choose exactly this source, each NAME=VALUE
 	Latest   string   // a simpler variable, such as at=latest, for a cluster ID without breaks; "" if there is none
