@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"time"
@@ -75,7 +73,17 @@ func (r Recording) openDestination(l engine.Look, p engine.BackupPlace) (d recor
 		return d, fmt.Errorf("nothing can be recorded to %s: %s", p.Name, why)
 	}
 	w := &segmentWriter{recording: r, look: l, place: locateSegments(p, l.Cluster.Name)}
-	d = recorder.Destination{Name: p.Name, Store: w.store, Remove: w.remove}
+	d = recorder.Destination{Name: p.Name, Remove: w.remove}
+	var marked segment.Chain
+	d.Store = func(ctx context.Context, n segment.Name, content []byte) error {
+		if err := w.write(ctx, segmentFile(n), content); err != nil || n.Chain == marked {
+			return err
+		}
+		if r.mark(ctx, l, p, n) == nil { // else it is tried again with the next segment, which matters more
+			marked = n.Chain
+		}
+		return nil
+	}
 	d.List = func(ctx context.Context) ([]segment.Name, []segment.Base, error) {
 		l, release, err := r.Look(ctx)
 		if err != nil {
@@ -103,6 +111,12 @@ func (r Recording) openDestination(l engine.Look, p engine.BackupPlace) (d recor
 	return d, err
 }
 
+func (r Recording) mark(ctx context.Context, l engine.Look, p engine.BackupPlace, n segment.Name) error {
+	w := &segmentWriter{recording: r, look: l, place: p}
+	defer w.close()
+	return w.use(ctx, func() error { return markChain(ctx, w.writer, l.Cluster.Name, n) })
+}
+
 // segmentWriter keeps the connection to a place until it fails. It is for one goroutine.
 type segmentWriter struct {
 	recording Recording
@@ -113,13 +127,8 @@ type segmentWriter struct {
 	release func()
 }
 
-func (w *segmentWriter) store(ctx context.Context, n segment.Name, content []byte) error {
-	return w.write(ctx, segmentFile(n), content)
-}
-
 func (w *segmentWriter) write(ctx context.Context, name string, content []byte) error {
-	c := store.Content{From: bytes.NewReader(content), Size: int64(len(content)), SHA256: fmt.Sprintf("%x", sha256.Sum256(content)), Progress: func(int64) {}}
-	return w.use(ctx, func() error { return w.writer.Write(ctx, name, c) })
+	return w.use(ctx, func() error { return writeBytes(ctx, w.writer, name, content) })
 }
 
 func (w *segmentWriter) remove(ctx context.Context, n segment.Name) error {

@@ -71,7 +71,7 @@ func (x expired) detail() engine.Detail {
 }
 
 func (s pruneState) results() pruneResults {
-	return pruneResults{Removed: lists.Map(s.Expired, func(x expired) string { return x.Name }), Kept: s.Kept}
+	return pruneResults{Removed: nameExpired(s.Expired), Kept: s.Kept}
 }
 
 func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState, err error) {
@@ -202,7 +202,7 @@ func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) 
 	}
 	defer w.Close()
 	if s.Segments > 0 {
-		err = removeSegments(ctx, h, p, s.Expired, s.Spared)
+		err = removeSegments(ctx, h, w, p, s.Expired, s.Spared)
 	}
 	err = errors.Join(err, removeBackups(ctx, h, w, s.Expired))
 	if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -18,8 +19,7 @@ func readListing(ctx context.Context, l engine.Look, p engine.BackupPlace, all [
 
 // listExpiredFiles returns the files in the segments' folder that go when some backups do.
 func (p placeListing) listExpiredFiles(old []expired, spared []string) (files []string) {
-	removed := lists.Map(old, func(x expired) string { return x.Name })
-	for _, n := range p.listExpiredSegments(removed, spared) {
+	for _, n := range p.listExpiredSegments(nameExpired(old), spared) {
 		if end := segmentFile(n) + endSuffix; slices.Contains(p.others, end) {
 			files = append(files, end)
 		}
@@ -28,9 +28,13 @@ func (p placeListing) listExpiredFiles(old []expired, spared []string) (files []
 	return files
 }
 
+func nameExpired(old []expired) []string {
+	return lists.Map(old, func(x expired) string { return x.Name })
+}
+
 // removeSegments deletes the segments that go with some backups. It comes before their deletion, after which it would not
 // be known whose the segments were.
-func removeSegments(ctx context.Context, h engine.Hands, p engine.BackupPlace, old []expired, spared []string) error {
+func removeSegments(ctx context.Context, h engine.Hands, backups store.Writer, p engine.BackupPlace, old []expired, spared []string) error {
 	all, err := List(ctx, h.Look, []engine.BackupPlace{p}, h.Cluster.Name)
 	if err != nil {
 		return err
@@ -48,11 +52,15 @@ func removeSegments(ctx context.Context, h engine.Hands, p engine.BackupPlace, o
 		return err
 	}
 	defer w.Close()
+	moved, err := liftMarks(ctx, backups, h.Cluster.Name, listing.segments, listing.listExpiredSegments(nameExpired(old), spared))
+	if err != nil {
+		return err
+	}
 	for i, file := range files {
 		h.Say("deleting segment %d of %d", i+1, len(files))
 		if err := w.Remove(ctx, file); err != nil {
 			return err
 		}
 	}
-	return nil
+	return errors.Join(lists.Map(moved, func(m mark) error { return writeBytes(ctx, backups, m.file(h.Cluster.Name), []byte(markText)) })...)
 }

@@ -50,6 +50,9 @@ type Record struct {
 	Seconds float64 `json:"seconds"` // from the beginning of the run until the record was written
 	// Stored is when the record was written, by the clock of Taken; zero in those of the first releases.
 	Stored time.Time `json:"stored,omitzero"`
+	// Checksum covers the fields that describe the snapshot, which could otherwise be checked only with the private key.
+	// The first releases did not record it.
+	Checksum string `json:"checksum,omitempty"`
 }
 
 // Sum is the size and the SHA-256 of a file.

@@ -227,7 +227,7 @@ func applyRemove(ctx context.Context, h engine.Hands, a removeArgs, s removeStat
 	}
 	defer w.Close()
 	if s.Segments > 0 {
-		err = removeSegments(ctx, h, p, s.Expired, s.Spared)
+		err = removeSegments(ctx, h, w, p, s.Expired, s.Spared)
 	}
 	return s.results(), errors.Join(err, removeBackups(ctx, h, w, s.Expired))
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 )
 
@@ -48,14 +48,15 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
-	text = append(text, '\n')
-	err = w.Write(ctx, recordName(r.Cluster, r.Name), store.Content{
-		From: bytes.NewReader(text), Size: int64(len(text)), SHA256: conn.HashText(string(text)), Progress: func(int64) {},
-	})
-	if err != nil {
+	if err := writeBytes(ctx, w, recordName(r.Cluster, r.Name), append(text, '\n')); err != nil {
 		return storeResults{}, err
 	}
 	return s.results(r, true), removePacked(file)
+}
+
+func writeBytes(ctx context.Context, w store.Writer, name string, content []byte) error {
+	sum := fmt.Sprintf("%x", sha256.Sum256(content))
+	return w.Write(ctx, name, store.Content{From: bytes.NewReader(content), Size: int64(len(content)), SHA256: sum, Progress: func(int64) {}})
 }
 
 // packedFile returns the file next to the snapshot with what is stored in a place.
@@ -95,6 +96,7 @@ func makeRecord(l engine.Look, s storeState, p packed) Record {
 	if s.Trial != nil {
 		r.Trial = &Trial{Etcd: s.Trial.Etcd, HashKV: s.Trial.HashKV}
 	}
+	r.Checksum = r.computeChecksum()
 	return r
 }
 

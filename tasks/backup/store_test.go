@@ -195,6 +195,7 @@ func TestStoredRecord(t *testing.T) {
 		Taken: time.Date(2026, 11, 22, 9, 55, 4, 0, time.UTC), Revision: 42, TotalKeys: 7, Version: "3.6.0", Kubernetes: true,
 		Snapshot: sumText(b.content), Object: sumText(text), File: testRun + ".db.zst.age", Recipients: b.place.Recipients,
 		Trial: &Trial{Etcd: "3.6.16", HashKV: "abcd"}, Seconds: got.Seconds, Stored: got.Stored,
+		Checksum: sumText([]byte("c1 m1 42 7 3.6.0 3145728 " + sumText(b.content).SHA256 + "\n")).SHA256,
 	}
 	g, _ := json.Marshal(got.Record)
 	w, _ := json.Marshal(want)

@@ -11,6 +11,12 @@ import (
 
 func (s Sum) String() string { return fmt.Sprintf("%d bytes with sha256 %s", s.Size, s.SHA256) }
 
+// computeChecksum returns Record.Checksum. Its text is part of the format.
+func (r Record) computeChecksum() string {
+	text := fmt.Appendln(nil, r.ClusterID, r.MemberID, r.Revision, r.TotalKeys, r.Version, r.Snapshot.Size, r.Snapshot.SHA256)
+	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
 // counter computes the Sum of what is written to it.
 type counter struct {
 	hash hash.Hash

@@ -66,6 +66,7 @@ func Verify(ctx context.Context, l engine.Look) []Verification {
 		named := found.listNamedRanges()
 		v.addRanges(found, named)
 		v.addHoles(found, named)
+		v.addLostChains(found, named)
 		v.addMissingBackup(named)
 		return v
 	})
@@ -131,26 +132,6 @@ func (v *Verification) addRanges(found checkedPlace, named []segment.Range) {
 	v.Ranges = newRanges(v.Place, intact, found.others)
 	for _, i := range afterDamage {
 		v.Ranges[i].Cause = "a segment is damaged or could not be read"
-	}
-}
-
-// addHoles adds the holes in chains that retention has not made. A hole that it makes ends at a backup.
-func (v *Verification) addHoles(found checkedPlace, named []segment.Range) {
-	hasUnknownBackup := slices.ContainsFunc(found.files, func(f checkedFile) bool {
-		return f.backup != nil && (f.backup.isUnread || f.backup.State == Newer)
-	})
-	if hasUnknownBackup { // any hole may end at that one, which is a fault already
-		return
-	}
-	reached := map[segment.Chain]int64{}
-	for _, r := range named {
-		last, isBegun := reached[r.Chain]
-		reached[r.Chain] = r.Last
-		beginsAtBackup := len(r.Bases) > 0 && r.Bases[0].Revision <= r.Segments[0].Last
-		if isBegun && !beginsAtBackup {
-			text := fmt.Sprintf("the segments of chain %s with %s are missing", r.ID, describeRevisions(last+1, r.After))
-			v.Faults = append(v.Faults, Fault{Kind: faultMissing, Text: text})
-		}
 	}
 }
 

@@ -65,6 +65,7 @@ type checkedPlace struct {
 	listed time.Time
 	files  []checkedFile // first the backups, newest first
 	others []string      // beside the segments
+	marks  []mark
 }
 
 func newFileChecker(p engine.BackupPlace, atOnce int) *fileChecker {
@@ -138,6 +139,9 @@ func (c *fileChecker) list(ctx context.Context, l engine.Look, backups, segments
 			found.files = append(found.files, checkedFile{File: f, segment: n})
 		}
 	}
+	if err == nil && scope.backup == "" {
+		found.marks, err = listMarks(ctx, backups, l.Cluster.Name) // last, since retention removes a mark before its segments
+	}
 	return found, err
 }
 
@@ -170,6 +174,8 @@ func (c *fileChecker) judgeBackup(ctx context.Context, from store.Reader, f chec
 		return fileVerdict{unread: errors.New(b.Problem)}
 	case b.State == Damaged:
 		return fileVerdict{damage: fmt.Errorf("backup %s is damaged: %s", b.Name, b.Problem)}
+	case b.Checksum != "" && b.Checksum != b.computeChecksum():
+		return fileVerdict{damage: fmt.Errorf("backup %s is damaged: its metadata file does not match its own checksum", b.Name)}
 	}
 	return c.read(ctx, from, f, f.backup.Object)
 }
@@ -212,11 +218,21 @@ func (f checkedFile) download(ctx context.Context, from store.Reader) fileVerdic
 }
 
 func judgeObject(b Backup, in *source) fileVerdict {
+	var mismatch error
+	if b.Checksum == "" && !b.encrypted() { // nothing else vouches for the snapshot's checksum
+		mismatch = unpackTo(io.Discard, in, nil, b.Record)
+	}
+	if in.err != nil {
+		return fileVerdict{unread: in.err}
+	}
 	if _, err := io.Copy(io.Discard, in); err != nil {
 		return fileVerdict{unread: err}
 	}
 	if got := in.sum(); got != b.Object {
 		return fileVerdict{damage: fmt.Errorf("backup %s is damaged: it has %s, but %s was stored", b.Name, got, b.Object)}
+	}
+	if mismatch != nil {
+		return fileVerdict{damage: fmt.Errorf("backup %s is damaged: %w", b.Name, mismatch)}
 	}
 	return fileVerdict{}
 }

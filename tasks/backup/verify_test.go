@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/backup/store"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -85,6 +87,66 @@ func TestVerifyFindsWhatIsMissing(t *testing.T) {
 	p.storeParts("near", 1, 1)
 	p.storeParts("near", 4, 4)
 	p.expectFaults("missing") // part 2: retention would have removed part 3 too
+}
+
+func TestVerifyTellsLossFromRetention(t *testing.T) {
+	for name, c := range map[string]struct {
+		lost, expired []int64 // parts
+		window        time.Duration
+		faults        string
+	}{
+		"intact":                    {},
+		"lost before a backup":      {lost: []int64{3}, faults: "missing"},
+		"lost outside the window":   {lost: []int64{3}, window: 2 * time.Minute},
+		"expired in another window": {expired: []int64{3}},
+		"lost beside expired":       {expired: []int64{2}, lost: []int64{3}, faults: "missing"},
+		"first lost":                {lost: []int64{1, 2, 3}, faults: "missing"},
+		"all lost":                  {lost: []int64{1, 2, 3, 4, 5}, faults: "missing"},
+		"all expired":               {expired: []int64{1, 2, 3, 4, 5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newTape(t, "near")
+			place, cluster := &p.look.Cluster.Backups[0], p.look.Cluster.Name
+			place.RecordingWindow = c.window
+			p.storeBackup("near", 2, "")
+			p.storeBackup("near", 10, "")
+			w, err := store.OpenWriter(t.Context(), engine.Hands{Look: p.look}, *place)
+			p.check(err)
+			defer w.Close()
+			var all []segment.Name
+			for part := int64(1); part <= 5; part++ {
+				file := p.storeParts("near", part, part)
+				n, _ := segment.ParseName(filepath.Base(file))
+				all = append(all, n)
+				p.check(markChain(t.Context(), w, cluster, n))
+				if slices.Contains(slices.Concat(c.lost, c.expired), part) {
+					p.check(os.Remove(file))
+				}
+			}
+			moved, err := liftMarks(t.Context(), w, cluster, all, lists.Map(c.expired, func(part int64) segment.Name { return all[part-1] }))
+			p.check(err)
+			for _, m := range moved {
+				p.check(writeBytes(t.Context(), w, m.file(cluster), []byte(markText)))
+			}
+			p.expectFaults(c.faults)
+		})
+	}
+}
+
+func TestVerifyNoticesDamagedRecord(t *testing.T) {
+	for _, hasChecksum := range []bool{false, true} {
+		p := newTape(t, "near")
+		p.storeBackup("near", 2, "")
+		r := p.expectFaults("").Backups[0].Record
+		if hasChecksum {
+			r.Checksum = r.computeChecksum()
+		}
+		writeJSON(t, p.locate("near", r.Name+".json"), r)
+		p.expectFaults("")
+		r.Snapshot.SHA256 = r.Object.SHA256
+		writeJSON(t, p.locate("near", r.Name+".json"), r)
+		p.expectFaults("damaged")
+	}
 }
 
 func TestUnreadIsNeitherIntactNorDamaged(t *testing.T) {

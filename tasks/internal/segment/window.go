@@ -18,7 +18,7 @@ type Window struct {
 // roles, and nothing says in which of them those have changed.
 func FindWindow(names []Name, bases []Base, length time.Duration, now time.Time) Window {
 	w := Window{Bases: map[string]bool{}, Segments: map[Name]bool{}}
-	starts := findWindowStarts(names, length, now)
+	starts := FindWindowStarts(names, length, now)
 	for _, chain := range groupChains(names) {
 		needed := findNeededBases(chain, bases, starts[chain[0].ClusterID])
 		if len(needed) == 0 {
@@ -34,9 +34,9 @@ func FindWindow(names []Name, bases []Base, length time.Duration, now time.Time)
 	return w
 }
 
-// findWindowStarts returns when the window of each cluster ID begins. A wrong clock must not move it past what was just
+// FindWindowStarts returns when the window of each cluster ID begins. A wrong clock must not move it past what was just
 // recorded, so neither a time in the future counts, nor the time that the recorder's clock has skipped.
-func findWindowStarts(names []Name, length time.Duration, now time.Time) map[string]time.Time {
+func FindWindowStarts(names []Name, length time.Duration, now time.Time) map[string]time.Time {
 	past := slices.DeleteFunc(slices.Clone(names), func(n Name) bool { return n.Until.After(now) })
 	starts := map[string]time.Time{}
 	for _, r := range slices.Backward(ListRanges(past, nil)) {
