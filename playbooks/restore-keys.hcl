@@ -19,6 +19,11 @@ variable "prefix" {
   description = "The key prefix, such as /service/. * stands for any text, as in /registry/*/shop/, and alone for all keys."
 }
 
+variable "exact" {
+  default     = false
+  description = "Take prefix as the whole name of one key. For several keys, put each name in double quotes, with a space between them."
+}
+
 variable "from" {
   type        = string
   default     = null
@@ -46,6 +51,7 @@ phase "restore" {
 
   task "etcd_keys_compare" "compare" {
     prefix    = var.prefix
+    exact     = var.exact
     from      = local.is_built ? var.at : var.from
     at        = local.is_built ? null : var.at
     overwrite = var.overwrite

@@ -87,12 +87,31 @@ type Deletion struct {
 	// file, Source is the state before the deletion, and After is the state after it.
 	Pattern       string
 	Source, After Source
+
+	found keyset.Deletion
 }
 
 // ListDeletions returns the deletions, oldest first.
 func (h *History) ListDeletions(ctx context.Context) ([]Deletion, error) {
 	all, err := h.rows.ListDeletions(ctx)
 	return lists.Map(all, h.convertDeletion), err
+}
+
+// SpellDeleted is SpellKeys for the keys of a deletion.
+func (h *History) SpellDeleted(ctx context.Context, d Deletion) (string, error) {
+	if d.Keys > keyset.MostNamed {
+		return "", nil
+	}
+	var names [][]byte
+	for k, err := range h.rows.DeletedKeys(ctx, d.found) {
+		if err != nil {
+			return "", err
+		}
+		if !k.Leased {
+			names = append(names, bytes.Clone(k.Name))
+		}
+	}
+	return SpellKeys(names...), nil
 }
 
 func (h *History) convertDeletion(d keyset.Deletion) Deletion {
@@ -103,6 +122,7 @@ func (h *History) convertDeletion(d keyset.Deletion) Deletion {
 	return Deletion{
 		Text: d.String(), First: d.First, Last: d.Last, Time: d.Recorded, Keys: d.Keys, Missing: d.Missing + d.Again, Size: d.Bytes,
 		Prefix: d.Prefix, Example: d.Example, Pattern: h.choosePattern(d), Source: Source{before}, After: Source{after},
+		found: d,
 	}
 }
 
@@ -120,6 +140,9 @@ func (h *History) nameState(revision int64, next time.Time) keysource.Name {
 // choosePattern returns the narrowest pattern that is known to select all keys of a deletion.
 func (h *History) choosePattern(d keyset.Deletion) string {
 	given := h.rows.Pattern
+	if given.HasNames() {
+		return given.String()
+	}
 	isPrefix := given.String() == keyset.Show(given.Prefix())
 	canNarrow := isPrefix && bytes.HasPrefix(d.Prefix, given.Prefix())
 	// Which requests form a series depends on the pattern, and deletion@REVISION has to mean the same keys again.

@@ -26,6 +26,19 @@ func NewKeyReader(l engine.Look, name string) *Reader {
 	return &Reader{keysource.Opener{Look: l, Pattern: keyset.ParseKey(name)}}
 }
 
+// NewExactReader is NewKeyReader that also takes several names, as SpellKeys returns them.
+func NewExactReader(l engine.Look, names string) *Reader {
+	return &Reader{keysource.Opener{Look: l, Pattern: keyset.ParseKeys(names)}}
+}
+
+// SpellKeys returns the text that selects exactly these keys; "" if there are none, or too many for a command.
+func SpellKeys(names ...[]byte) string {
+	if len(names) == 0 || len(names) > keyset.MostNamed {
+		return ""
+	}
+	return keyset.Only(names...).String()
+}
+
 // Close frees the temporary files. No State can be read afterwards.
 func (r *Reader) Close() { r.opener.Close() }
 

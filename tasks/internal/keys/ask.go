@@ -36,7 +36,7 @@ func (s *search) askForSource(doubt string, f findings) error {
 		others = append(others, all)
 	}
 	if len(deletions) > mostCandidates {
-		notes = append(notes, fmt.Sprintf("%s lists the other %d deletions", advice.Inline("keys", "deleted", s.args.Prefix), len(deletions)-mostCandidates))
+		notes = append(notes, fmt.Sprintf("%s lists the other %d deletions", advice.Inline(s.args.pattern().Words("deleted")...), len(deletions)-mostCandidates))
 		deletions = deletions[:mostCandidates]
 	}
 	return s.listChoices(doubt, append(deletions, others...), notes)
@@ -54,7 +54,7 @@ func (s *search) askForOverwrite(f findings) error {
 		all = append(all, candidate{from: b.Name.String(), text: b.Title})
 	}
 	all = append(all, f.overwritten.listCandidates(f.past)...)
-	f.notes = append(f.notes, advice.Inline("keys", "log", s.args.Prefix)+" lists all changes")
+	f.notes = append(f.notes, advice.Inline(s.args.pattern().Words("log")...)+" lists all changes")
 	doubt := fmt.Sprintf("no key is missing in %s, so nothing says which values should replace the current ones", f.describeSources())
 	if len(all) == 0 {
 		return errors.New(doubt + ". Set from to a revision or a snapshot")
@@ -76,13 +76,13 @@ func (s *search) listChoices(doubt string, candidates []candidate, notes []strin
 	for _, c := range candidates {
 		choice.Choices = append(choice.Choices, engine.Choice{Value: c.from, Text: c.text, Command: s.args.adviseRun(c.from)})
 	}
-	choice.Notes = append(notes, "to see the keys of a choice: "+advice.Inline("keys", "ls", s.args.Prefix, "--from", candidates[0].from))
+	choice.Notes = append(notes, "to see the keys of a choice: "+advice.Inline(s.args.pattern().Words("ls", "--from", candidates[0].from)...))
 	return choice
 }
 
 // adviseRun returns the command with these arguments and another source.
 func (a compareArgs) adviseRun(from string) string {
-	vars := []string{"prefix=" + a.Prefix, "from=" + from}
+	vars := a.pattern().Vars("from=" + from)
 	if a.Overwrite {
 		vars = append(vars, "overwrite=true")
 	}

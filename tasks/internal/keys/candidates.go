@@ -82,7 +82,7 @@ func (s *search) compareUnnamed(ctx context.Context) error {
 	default:
 		err = s.compareNamed(ctx, keysource.NameDeletion(only.deletion.Revision))
 		s.Source.Why = fmt.Sprintf("%s. No other key is missing in %s", only.text, f.describeSources())
-		f.notes = append(f.notes, f.overwritten.describe(s.args.Prefix)...)
+		f.notes = append(f.notes, f.overwritten.describe(s.args.pattern())...)
 	}
 	s.Source.Notes = append(s.Source.Notes, slices.DeleteFunc(f.listNotes(), func(note string) bool { return slices.Contains(s.Source.Notes, note) })...)
 	return err
@@ -298,16 +298,16 @@ func (s *search) compareWithoutCandidate(ctx context.Context, f findings) error 
 	case err != nil:
 		return err
 	case f.isIncomplete():
-		return fmt.Errorf("no key without a lease was deleted below %s in %s, and a backup could not be read, so it is not known whether keys are missing: %w", pattern, searched, f.unread)
+		return fmt.Errorf("no key without a lease was deleted %s in %s, and a backup could not be read, so it is not known whether keys are missing: %w", pattern.Where(), searched, f.unread)
 	case !hasKeys:
 		return fmt.Errorf("no key matches %s in %s. Check the prefix: %s shows the prefixes that exist%s", pattern, searched, advice.Inline("keys", "top"), notes)
 	case len(f.backups) == 0 && !f.past.IsComplete():
-		return fmt.Errorf("no key without a lease was deleted below %s in %s, unless it exists again, and there is no backup of this cluster to compare with. "+
-			"Check the prefix, or set from to a snapshot%s", pattern, searched, notes)
+		return fmt.Errorf("no key without a lease was deleted %s in %s, unless it exists again, and there is no backup of this cluster to compare with. "+
+			"Check the prefix, or set from to a snapshot%s", pattern.Where(), searched, notes)
 	case s.args.Overwrite:
 		return s.askForOverwrite(f)
 	}
-	f.notes = append(f.notes, f.overwritten.describe(s.args.Prefix)...)
+	f.notes = append(f.notes, f.overwritten.describe(s.args.pattern())...)
 	onlyLeased := keyset.Deletion{First: f.past.Oldest, Last: f.past.Newest}
 	from := source{Text: searched, Revision: f.past.Newest, Untouched: f.past.Newest, Notes: f.listNotes()}
 	return s.compare(ctx, from, f.past.DeletedKeys(ctx, onlyLeased))
@@ -347,7 +347,7 @@ func (f findings) listNotes() []string {
 	}
 	if f.older > 0 && !f.past.IsComplete() {
 		notes = append(notes, fmt.Sprintf("not read: %s. To see what one of them has that the cluster lacks: %s",
-			prose.Count(f.older, "older backup"), advice.Inline("keys", "diff", f.past.Pattern.String(), "--from", "NAME")))
+			prose.Count(f.older, "older backup"), advice.Inline(f.past.Pattern.Words("diff", "--from", "NAME")...)))
 	}
 	return notes
 }

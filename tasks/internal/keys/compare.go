@@ -35,6 +35,7 @@ func compareType() *engine.Type {
 
 type compareArgs struct {
 	Prefix    string `play:"prefix,required,nosecret" doc:"The key prefix, in which * stands for any bytes; empty for all keys. A prefix in double quotes has no wildcards, and may use Go escapes for arbitrary bytes, as a plan shows them."`
+	Exact     bool   `play:"exact" doc:"Whether prefix is the whole name of one key, or several names, each in double quotes, with a space between them." default:"false"`
 	From      string `play:"from,nosecret" doc:"A source, as for etcdplay keys: a revision of the cluster, deletion@REVISION, deletions, a backup as etcd_backup_fetch names it, the absolute path of a snapshot or a data directory, or HOST:/PATH. The last three may end with @REVISION." default:"the only deletion or backup that has missing keys; if there are several, the task fails and lists them"`
 	At        string `play:"at,nosecret" doc:"A moment of a continuous backup, instead of from: latest, a revision or a time, as etcd_backup_fetch takes it." default:"none"`
 	Overwrite bool   `play:"overwrite" doc:"Whether the keys that differ are to be restored too." default:"false"`
@@ -62,6 +63,7 @@ type comparison struct {
 	ID        string
 	ClusterID string
 	Prefix    string // the argument
+	Exact     bool   // the argument
 	Source    source
 	// The warnings that need a typed confirmation; see compareResults.
 	OtherCluster, UnusedEncryption, HashMismatch string
@@ -69,6 +71,9 @@ type comparison struct {
 }
 
 func checkCompare(a compareArgs) error {
+	if a.pattern().IsExact() && len(a.pattern().Prefix()) == 0 {
+		return &engine.ArgError{Arg: "prefix", Text: "With exact = true, give the name of a key. etcd has no key with an empty name."}
+	}
 	arg := "from"
 	if a.At != "" {
 		arg = "at"
@@ -82,6 +87,15 @@ func checkCompare(a compareArgs) error {
 	return nil
 }
 
+func (a compareArgs) pattern() keyset.Pattern { return parseSelection(a.Prefix, a.Exact) }
+
+func parseSelection(text string, isExact bool) keyset.Pattern {
+	if isExact {
+		return keyset.ParseKeys(text)
+	}
+	return keyset.ParsePattern(text)
+}
+
 // spellSource returns what from or at names, as a source.
 func (a compareArgs) spellSource() string {
 	if a.At != "" {
@@ -92,7 +106,11 @@ func (a compareArgs) spellSource() string {
 
 // makeJob returns the beginning of the names of the files for these arguments; see locateFile.
 func (a compareArgs) makeJob(l engine.Look) string {
-	return makeID(l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite))
+	parts := []string{l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite)}
+	if a.Exact { // a run of an earlier release has to find its files
+		parts = append(parts, "exact")
+	}
+	return makeID(parts...)
 }
 
 func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparison, error) {
@@ -100,7 +118,7 @@ func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparis
 		return comparison{}, errors.New("this command has no state directory to keep the values in")
 	}
 	a.From = a.spellSource()
-	job, pattern := a.makeJob(l), keyset.ParsePattern(a.Prefix)
+	job, pattern := a.makeJob(l), a.pattern()
 	if c, err := readComparison(l, job, pattern); err == nil { // else it is made anew, and the engine refuses an ID that is not the plan's
 		return c, nil
 	}
@@ -116,7 +134,7 @@ func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparis
 		return comparison{}, err
 	}
 	s.ID, s.ClusterID = job+"."+makeID(s.Source.String(), s.Source.Sum, string(s.digest)), s.live.Cluster.ID
-	s.Prefix = a.Prefix
+	s.Prefix, s.Exact = a.Prefix, a.Exact
 	if err := os.Rename(s.file, locateFile(l, s.ID)); err != nil {
 		return comparison{}, err
 	}
@@ -160,15 +178,18 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 		Differing: len(c.names[differing]), Same: len(c.names[same]), New: len(c.names[added]), Leased: len(c.names[leased]),
 		OtherCluster: c.OtherCluster, UnusedEncryption: c.UnusedEncryption, HashMismatch: c.HashMismatch,
 	}
-	below := keyset.ParsePattern(a.Prefix).String()
-	r.Summary = fmt.Sprintf("%s below %s, from %s", describeWrites(r.Missing, c.wanted-r.Missing), below, r.Source)
+	where := a.pattern().Where()
+	r.Summary = fmt.Sprintf("%s %s, from %s", describeWrites(r.Missing, c.wanted-r.Missing), where, r.Source)
 	switch {
 	case c.wanted > r.Missing:
 		r.Answer = describeWrites(0, r.Differing)
+		if !a.pattern().IsExact() {
+			r.Summary += ". Keys to overwrite: " + strings.Join(shortenList(c.names[differing]), ", ")
+		}
 	case c.wanted == 0 && r.Leased > 0:
-		r.Summary = fmt.Sprintf("no key without a lease is missing below %s that is in %s", below, r.Source)
+		r.Summary = fmt.Sprintf("no key without a lease is missing %s that is in %s", where, r.Source)
 	case c.wanted == 0:
-		r.Summary = fmt.Sprintf("no key is missing below %s that is in %s", below, r.Source)
+		r.Summary = fmt.Sprintf("no key is missing %s that is in %s", where, r.Source)
 	}
 	if c.Source.Outdated != "" {
 		r.Summary += ". " + c.Source.Outdated
@@ -176,7 +197,7 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 	return r
 }
 
-// mostShown is how many prefixes and keys with a lease a plan names in short.
+// mostShown is how many prefixes and keys a plan names in short.
 const mostShown = 10
 
 const kubernetesWarning = "a controller may delete restored objects again: an object whose owner is gone or has a new UID, an object that was already being deleted, everything in a terminating namespace, a Pod whose node is gone, and the token of a deleted ServiceAccount. " +
@@ -188,7 +209,7 @@ func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned
 		return engine.Planned{Summary: "the keys are compared with an earlier state"}, compareResults{}
 	}
 	planned := engine.Planned{Evidence: true, Lists: c.names}
-	planned.Summary = describeStates(func(state string) int { return len(c.names[state]) }) + " below " + keyset.ParsePattern(a.Prefix).String()
+	planned.Summary = describeStates(func(state string) int { return len(c.names[state]) }) + " " + a.pattern().Where()
 	add := func(name string, values ...string) {
 		for i, v := range shortenList(values) {
 			if d := (engine.Detail{Name: name, Value: v}); v != "" {

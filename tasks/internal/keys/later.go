@@ -25,7 +25,7 @@ func (l laterValues) describe(a compareArgs) string {
 	case l.text == "":
 		return ""
 	case l.from == "":
-		return fmt.Sprintf("Warning: %s. To see the changes: %s", l.text, advice.Inline("keys", "log", a.Prefix))
+		return fmt.Sprintf("Warning: %s. To see the changes: %s", l.text, advice.Inline(a.pattern().Words("log")...))
 	}
 	return fmt.Sprintf("Warning: %s. To restore those instead: %s", l.text, a.adviseRun(l.from))
 }

@@ -32,12 +32,12 @@ func (o *overwrites) add(r keyset.Row) {
 }
 
 // describe returns the note for a source that has only deleted keys; none if no key was overwritten.
-func (o overwrites) describe(prefix string) []string {
+func (o overwrites) describe(p keyset.Pattern) []string {
 	if o.keys == 0 {
 		return nil
 	}
 	return []string{fmt.Sprintf("a key that was not deleted counts as same, but %s had an earlier value. Most recently, %s. To undo a change: %s",
-		prose.Count(o.keys, "key"), describeOverwrite(o.newest[0]), advice.Inline("keys", "log", prefix))}
+		prose.Count(o.keys, "key"), describeOverwrite(o.newest[0]), advice.Inline(p.Words("log")...))}
 }
 
 func describeOverwrite(r keyset.Row) string {

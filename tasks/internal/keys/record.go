@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
 // locateRecord returns the file in the run's directory that names the keys that the run has written. Each line is
@@ -71,29 +72,38 @@ func writeUndoScript(l engine.Look) error {
 	return journal.ReplaceFile(locateUndoScript(l), []byte(undoScript))
 }
 
-// adviseUndo says how to undo what the run has written below a prefix; "" if it has written nothing.
-func adviseUndo(l engine.Look, prefix string) string {
+// adviseUndo says how to undo what the run has written of some keys; "" if it has written nothing.
+func adviseUndo(l engine.Look, keys keyset.Pattern) string {
 	f, err := os.Open(locateRecord(l))
 	if err != nil {
 		return ""
 	}
 	defer f.Close()
 	first := map[string]int64{} // the lowest revision for created and for replaced
+	var replacedNames [][]byte
 	for lines := bufio.NewReader(f); ; {
 		line, err := lines.ReadString('\n')
 		if err != nil {
 			break
 		}
-		var how string
+		var how, name string
 		var revision int64
-		if _, err := fmt.Sscan(line, &how, &revision); err == nil {
-			first[how] = min(revision, cmp.Or(first[how], revision))
+		if _, err := fmt.Sscanf(line, "%s %d %q", &how, &revision, &name); err != nil {
+			continue
+		}
+		first[how] = min(revision, cmp.Or(first[how], revision))
+		if how == replaced {
+			replacedNames = append(replacedNames, []byte(name))
 		}
 	}
 	var steps []string
 	if revision, ok := first[replaced]; ok {
-		steps = append(steps, "To get the replaced values back, until the next compaction: "+
-			advice.Run("restore-keys", "prefix="+prefix, fmt.Sprint("from=", revision-1), "overwrite=true"))
+		also := " and undo all later changes of the selected keys"
+		if len(replacedNames) <= keyset.MostNamed {
+			keys, also = keyset.Only(replacedNames...), ""
+		}
+		steps = append(steps, "To get the replaced values back"+also+", until the next compaction: "+
+			advice.Run("restore-keys", keys.Vars(fmt.Sprint("from=", revision-1), "overwrite=true")...))
 	}
 	if _, ok := first[created]; ok {
 		steps = append(steps, "To delete the created keys again, run this with the flags that etcdctl needs: "+advice.Shell("sh", locateUndoScript(l)))

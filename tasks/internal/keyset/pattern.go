@@ -2,16 +2,19 @@ package keyset
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Pattern selects keys. The zero Pattern selects all.
 type Pattern struct {
 	prefix    []byte
 	parts     [][]byte // what follows each wildcard
-	isExact   bool
-	namespace []byte // the key of the Kubernetes namespace whose objects the pattern selects; nil if there is none
+	names     [][]byte // the only keys that are selected; nil for a prefix
+	namespace []byte   // the key of the Kubernetes namespace whose objects the pattern selects; nil if there is none
 }
 
 // ParsePattern reads a prefix, in which * stands for any bytes, including slashes. A text in double quotes has
@@ -34,7 +37,34 @@ func ParsePattern(text string) Pattern {
 // ParseKey returns the pattern that selects only the key with this name, which is written as Show does.
 func ParseKey(text string) Pattern {
 	name, _ := unquote(text)
-	return Pattern{prefix: name, isExact: true}
+	return Only(name)
+}
+
+// ParseKeys is ParseKey that also takes several names, each in double quotes, with a space between them.
+func ParseKeys(text string) Pattern {
+	var names [][]byte
+	for rest := text; rest != "" || names == nil; {
+		quoted, _ := strconv.QuotedPrefix(rest) // it is empty after an error
+		name, isQuoted := unquote(quoted)
+		if !isQuoted {
+			return ParseKey(text)
+		}
+		names = append(names, name)
+		rest = strings.TrimLeft(rest[len(quoted):], " ")
+	}
+	return Only(names...)
+}
+
+// MostNamed is how many keys a printed command names one by one.
+const MostNamed = 32
+
+// Only returns the pattern that selects only these keys, of which there is at least one.
+func Only(names ...[]byte) Pattern {
+	p := Pattern{prefix: names[0], names: names}
+	for _, name := range names {
+		p.prefix = CommonPrefix(p.prefix, name)
+	}
+	return p
 }
 
 // Below returns the pattern that selects all keys with this prefix.
@@ -51,7 +81,10 @@ func unquote(text string) (name []byte, isQuoted bool) {
 func (p Pattern) Prefix() []byte { return p.prefix }
 
 // IsExact reports whether Prefix is the only key that is selected.
-func (p Pattern) IsExact() bool { return p.isExact }
+func (p Pattern) IsExact() bool { return len(p.names) == 1 }
+
+// HasNames reports whether the pattern selects keys by their whole names.
+func (p Pattern) HasNames() bool { return p.names != nil }
 
 // Matches reports whether the pattern selects a key.
 func (p Pattern) Matches(name []byte) bool {
@@ -59,8 +92,8 @@ func (p Pattern) Matches(name []byte) bool {
 	switch {
 	case !hasPrefix:
 		return false
-	case p.isExact:
-		return len(rest) == 0
+	case p.HasNames():
+		return slices.ContainsFunc(p.names, func(selected []byte) bool { return bytes.Equal(selected, name) })
 	case p.namespace != nil && bytes.Equal(name, p.namespace):
 		return true
 	}
@@ -73,21 +106,54 @@ func (p Pattern) Matches(name []byte) bool {
 	return true
 }
 
-// String returns the text that ParsePattern or ParseKey reads.
+// String returns the text that ParsePattern or ParseKeys reads.
 func (p Pattern) String() string {
+	if len(p.names) > 1 {
+		return strings.Join(lists.Map(p.names, quote), " ")
+	}
 	if len(p.parts) == 0 {
 		return Show(p.prefix)
 	}
 	return string(p.prefix) + "*" + string(bytes.Join(p.parts, []byte("*")))
 }
 
+// Where returns words such as "below /app/", which follow a number of keys.
+func (p Pattern) Where() string {
+	if p.HasNames() {
+		return "named " + strings.Join(lists.Map(p.names, Show), " or ")
+	}
+	return "below " + p.String()
+}
+
+// Words returns the words of a subcommand of keys for the pattern, with further arguments.
+func (p Pattern) Words(subcommand string, more ...string) []string {
+	words := []string{"keys", subcommand, p.String()}
+	if p.HasNames() {
+		words = append(words, "--exact")
+	}
+	return append(words, more...)
+}
+
+// Vars returns the variables of restore-keys for the pattern, and further ones. Each is NAME=VALUE.
+func (p Pattern) Vars(more ...string) []string {
+	vars := []string{"prefix=" + p.String()}
+	if p.HasNames() {
+		vars = append(vars, "exact=true")
+	}
+	return append(vars, more...)
+}
+
 // Show returns a key as it is if that is one word of ASCII without a wildcard, and else in quotes, with Go's escapes.
 func Show(name []byte) string {
-	quoted := strconv.QuoteToASCII(string(name))
-	if len(name) > 0 && len(quoted) == len(name)+2 && !strings.ContainsAny(quoted, " `*") {
+	quoted := quote(name)
+	if len(name) > 0 && len(quoted) == len(name)+2 && !strings.ContainsAny(quoted, " *") {
 		return string(name)
 	}
-	return strings.ReplaceAll(quoted, "`", `\x60`) // backquotes mark a command in a message
+	return quoted
+}
+
+func quote(name []byte) string {
+	return strings.ReplaceAll(strconv.QuoteToASCII(string(name)), "`", `\x60`) // backquotes mark a command in a message
 }
 
 // Parent returns a name up to its last slash; nothing if it has none.

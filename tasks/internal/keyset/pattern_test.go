@@ -36,3 +36,14 @@ func TestShow(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesSelectNoLongerKey(t *testing.T) {
+	for _, names := range [][][]byte{{[]byte("/a")}, {[]byte(`"a" "b"`)}, {[]byte("/a *"), []byte("`\xff\"")}} {
+		p := ParseKeys(Only(names...).String())
+		for _, name := range names {
+			if !p.Matches(name) || p.Matches(append(name, '0')) || p.Matches([]byte("a")) {
+				t.Errorf("%s: got %q, want only %q", p, p.names, names)
+			}
+		}
+	}
+}

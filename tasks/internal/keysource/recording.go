@@ -86,7 +86,7 @@ func (s *Source) FindRecording(ctx context.Context) (*Recording, error) {
 	if len(r.others) > 0 {
 		end := r.others[len(r.others)-1].End.UTC().Format(time.RFC3339Nano)
 		r.notes = []string{"the continuous backup also has another history, as after a restore, which is not part of this one. To see its changes: " +
-			advice.Inline("keys", "log", o.Pattern.String(), "--at", end)}
+			advice.Inline(o.Pattern.Words("log", "--at", end)...)}
 	}
 	return r, nil
 }

@@ -147,7 +147,7 @@ func (s *Source) openDeletions(ctx context.Context) error {
 	}
 	if len(s.deletions) == 0 {
 		err := fmt.Errorf("%s has revisions %d to %d, and %s below %s. %s lists the deletions. After a compaction, use a backup",
-			historyTitle, s.history.Oldest, s.history.Newest, wanted, s.opener.Pattern, advice.Inline("keys", "deleted", s.opener.Pattern.String()))
+			historyTitle, s.history.Oldest, s.history.Newest, wanted, s.opener.Pattern, advice.Inline(s.opener.Pattern.Words("deleted")...))
 		for _, note := range s.Notes {
 			err = fmt.Errorf("%w\nNote: %s", err, note)
 		}

@@ -142,7 +142,7 @@ func (t *Timeline) chooseBases() []segment.Base {
 	skipped := max(0, lists.Count(all, func(b segment.Base) bool { return b.Revision <= first })-1)
 	if all[skipped].Revision > all[0].Revision {
 		t.Notes = append(t.Notes, fmt.Sprintf("the continuous backup was not searched before revision %d. %s lists earlier changes too",
-			all[skipped].Revision, advice.Inline("keys", "log", t.Pattern.String())))
+			all[skipped].Revision, advice.Inline(t.Pattern.Words("log")...)))
 	}
 	return all[skipped:]
 }

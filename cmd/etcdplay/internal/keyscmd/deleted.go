@@ -51,7 +51,7 @@ func (c *command) printDeletions(ctx context.Context, s *keyspace.State, pattern
 	}
 	shown := chooseLargest(all, limit)
 	for _, d := range shown {
-		if err := c.printDeletion(d); err != nil {
+		if err := c.printDeletion(ctx, h, d); err != nil {
 			return err
 		}
 	}
@@ -84,15 +84,25 @@ func chooseLargest(all []keyspace.Deletion, limit int) []keyspace.Deletion {
 	return chosen
 }
 
-func (c *command) printDeletion(d keyspace.Deletion) error {
-	selection, source := c.ui.Selection(), d.Source.String()
-	look := selection.Command("keys", "ls", d.Pattern, "--from", source)
-	if !d.Source.NeedsCluster() {
-		look = selection.Command("keys", "diff", d.Pattern, "--from", source, "--to", d.After.String())
+func (c *command) printDeletion(ctx context.Context, h *keyspace.History, d keyspace.Deletion) error {
+	keys, source := selection{d.Pattern, c.exact}, d.Source.String()
+	look := c.ui.Selection().Command(keys.words("ls", "--from", source)...)
+	var caveat string
+	if !d.Source.NeedsCluster() { // that source also has the keys of later deletions
+		look = c.ui.Selection().Command(keys.words("diff", "--from", source, "--to", d.After.String())...)
+		names, err := h.SpellDeleted(ctx, d)
+		switch {
+		case err != nil:
+			return err
+		case names != "":
+			keys = selection{names, true}
+		default:
+			caveat = "  That command also restores the keys of its prefix that were deleted later.\n"
+		}
 	}
-	restore := selection.Command("run", "restore-keys", "--var", "prefix="+d.Pattern, "--var", "from="+source)
+	restore := c.spellRestore(keys, source)
 	if !c.ui.JSON {
-		return c.out.printText(fmt.Sprintf("%s\n  To look:    %s\n  To restore: %s\n\n", d.Text, look, restore))
+		return c.out.printText(fmt.Sprintf("%s\n  To look:    %s\n  To restore: %s\n%s\n", d.Text, look, restore, caveat))
 	}
 	data := fields{
 		"first_revision": d.First, "last_revision": d.Last, "keys": d.Keys, "missing": d.Missing, "size": d.Size,

@@ -43,6 +43,7 @@ func Keys(ui *console.Console) *cobra.Command {
 	flags.StringVar(&c.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.StringVar(&c.from, "from", "", "the `SOURCE` to read (default: live)")
 	flags.StringVar(&c.at, "at", "", "read the continuous backup at `MOMENT`: latest, a revision or a time; short for --from at:MOMENT")
+	flags.BoolVar(&c.exact, "exact", false, "take the pattern as the whole name of a key, and not as a prefix")
 	cmd.AddCommand(c.listCommand(), c.getCommand(), c.diffCommand(), c.topCommand(), c.deletedCommand(), c.logCommand())
 	return cmd
 }
@@ -60,7 +61,8 @@ const sourcesHelp = `A SOURCE is one of:
 Add @REVISION to a backup or a path for an earlier state in it.`
 
 const patternHelp = `A PATTERN is a prefix, in which * stands for any text. '/registry/*/shop/' selects
-a whole Kubernetes namespace. Without a pattern, all keys are selected.`
+a whole Kubernetes namespace. Without a pattern, all keys are selected. With
+--exact, it is the name of one key.`
 
 // command has the flags of all subcommands, and the output of the one that runs.
 type command struct {
@@ -68,6 +70,7 @@ type command struct {
 	target   site.Target // only inventory and cluster
 	from, to string
 	at       string
+	exact    bool
 	values   bool
 
 	out *output
@@ -106,6 +109,12 @@ func findPattern(args []string) string {
 
 // run opens the sources of a query, and prints its answer.
 func (c *command) run(q query) error {
+	if c.exact {
+		if q.selected == "" || q.selected == `""` {
+			return exit.Usagef("", "--exact needs the name of a key.")
+		}
+		q.newReader = keyspace.NewExactReader
+	}
 	if c.at != "" && c.from != "" {
 		return exit.Usagef("", "Pass either --from or --at, not both.")
 	}

@@ -23,7 +23,7 @@ func (c *command) logCommand() *cobra.Command {
 		Use:   "log [PATTERN]",
 		Short: "list the changes of keys, to find the moment to restore",
 		Long: `Lists the puts and deletions in the cluster's history and its continuous backup,
-newest first. It ends with the command that restores the state before a change.
+newest first. It ends with the command that undoes the newest change.
 etcd stores no times, so only a change in the continuous backup has a time.
 If the cluster is down, add --at latest.
 
@@ -56,7 +56,8 @@ type logPrinter struct {
 	gaps         []keyspace.Gap // that are not printed yet
 	total, shown int
 	hasUntimed   bool
-	undoable     *keyspace.Change // the newest that has replaced or deleted a value without a lease
+	isLive       bool
+	undo         undo
 }
 
 func (p *logPrinter) print(ctx context.Context, s *keyspace.State, pattern string) (err error) {
@@ -64,11 +65,12 @@ func (p *logPrinter) print(ctx context.Context, s *keyspace.State, pattern strin
 		return err
 	}
 	p.announceHistory(s, p.log.Oldest, p.log.Newest, p.log.Notes)
-	p.gaps = p.log.Gaps
+	p.gaps, p.isLive = p.log.Gaps, s.Source.NeedsCluster()
 	for change, err := range p.log.Changes(ctx) {
 		if err != nil {
 			return err
 		}
+		p.undo.consider(change, pattern)
 		if err := p.add(change); err != nil {
 			return err
 		}
@@ -82,9 +84,6 @@ func (p *logPrinter) print(ctx context.Context, s *keyspace.State, pattern strin
 
 func (p *logPrinter) add(c keyspace.Change) error {
 	p.total++
-	if p.undoable == nil && canUndo(c) {
-		p.undoable = new(c)
-	}
 	if p.limit != 0 && p.shown == p.limit {
 		return nil
 	}
@@ -96,9 +95,6 @@ func (p *logPrinter) add(c keyspace.Change) error {
 	}
 	return p.out.printText(p.formatChange(c))
 }
-
-// canUndo reports whether restore-keys undoes a change. It deletes no key, and writes none with a lease.
-func canUndo(c keyspace.Change) bool { return !c.Leased && (c.Deleted || c.Version > 1) }
 
 // printGaps prints the gaps that end at a revision or later.
 func (p *logPrinter) printGaps(revision int64) {
@@ -163,19 +159,15 @@ func (p *logPrinter) makeRecord(c keyspace.Change) render.Record {
 		data["before"] = before.String()
 	}
 	if hasBefore && canUndo(c) {
-		data["restore"] = p.spellRestore(keyspace.Show(c.Name), before)
+		data["restore"] = p.spellOverwrite(selection{keyspace.SpellKeys(c.Name), true}, before.String())
 	}
 	text := fmt.Sprintf("%s %s at revision %d", nameChange(c), keyspace.Show(c.Name), c.Modified)
 	return render.Record{Type: "key_change", Message: text, Data: data}
 }
 
-func (p *logPrinter) spellRestore(pattern string, from keyspace.Source) string {
-	return p.ui.Selection().Command("run", "restore-keys", "--var", "prefix="+pattern, "--var", "from="+from.String(), "--var", "overwrite=true")
-}
-
 // printEnd prints the totals, and how to undo the newest change that can be undone.
 func (p *logPrinter) printEnd(pattern string) error {
-	pattern = cmp.Or(pattern, "*")
+	all := selection{cmp.Or(pattern, "*"), p.exact}
 	text, data := prose.Count(p.total, "change"), fields{"changes": p.total, "shown": p.shown}
 	if !p.since.IsZero() {
 		text += " since " + p.since.UTC().Format(time.RFC3339)
@@ -185,19 +177,19 @@ func (p *logPrinter) printEnd(pattern string) error {
 	if p.shown < p.total {
 		text += fmt.Sprintf(" Shown: the newest %d. Add --limit 0 to see all, or use a longer prefix.", p.shown)
 	}
-	var restore string
-	if p.undoable != nil {
-		if before, ok := p.log.Before(*p.undoable); ok {
-			restore = p.spellRestore(pattern, before)
+	var title, restore string
+	if p.undo.names != nil {
+		if before, ok := p.log.Before(p.undo.change); ok {
+			title, restore = p.spellUndo(all, before)
 			data["restore"] = restore
 		} else {
 			text += fmt.Sprintf(" The state before revision %d is not in this history. To compare with a backup: %s",
-				p.undoable.Modified, advice.Inline("keys", "diff", pattern, "--from", "latest"))
+				p.undo.change.Modified, advice.Inline(all.words("diff", "--from", "latest")...))
 		}
 	}
 	p.out.remark(render.Record{Type: "key_summary", Message: text, Data: data})
 	if restore == "" || p.ui.JSON {
 		return nil
 	}
-	return p.out.printText(fmt.Sprintf("\nTo restore the state before revision %d (for another change, set from to its BEFORE):\n  %s\n", p.undoable.Modified, restore))
+	return p.out.printText(fmt.Sprintf("\n%s\n  %s\n", title, restore))
 }
