@@ -24,7 +24,7 @@ type mark struct {
 	from             time.Time
 }
 
-const markText = "etcdplay backups --verify expects the segments of the chain in this file's name.\n"
+const markText = "The verification of backups expects the segments of the chain in this file's name.\n"
 
 var markForm = lazyregexp.New(`^recording_([0-9a-f]+)_([0-9a-f]{8})_(\d+)_(\d{8}T\d{6}Z)$`)
 
