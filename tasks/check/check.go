@@ -83,6 +83,9 @@ func judge(f facts.Facts) Report {
 	return Report{
 		Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
 		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
+		TimedOut: lists.Map(d.ListWorthRepeating(), func(n facts.NotRead) SlowReading {
+			return SlowReading{What: wording.NameReading(n), Advances: f.IsAdvancing(n)}
+		}),
 	}
 }
 

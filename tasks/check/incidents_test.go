@@ -95,7 +95,7 @@ func TestIncidents(t *testing.T) {
 				f.waitAll()
 				for i, h := range f.Hosts {
 					f.rejectSource(i)
-					h.Data, h.DataTimedOut = nil, true
+					h.Data, h.NotRead = nil, timedOut(facts.MemberData, h.Name)
 				}
 			},
 			says: "needs certificate.*reading its data timed out.*source address 10.0.0.102", not: "restart=",
@@ -112,7 +112,7 @@ func TestIncidents(t *testing.T) {
 				f.Cluster.Members[0].Host = ""
 				f.Cluster.Members[0].Name = "default"
 				f.Cluster.Members[0].PeerURLs = []string{"http://localhost:2380"}
-				f.Hosts[0].Examined, f.Hosts[0].DataTimedOut = true, true
+				f.Hosts[0].Examined, f.Hosts[0].NotRead = true, timedOut(facts.MemberData, "a")
 			},
 			says: "whether a has a member, because reading its data timed out", not: "no member there|set_old_data_aside",
 		},

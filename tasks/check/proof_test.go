@@ -43,7 +43,7 @@ func TestProof(t *testing.T) {
 		"a copy":              {facts.Host{OtherWALs: []string{"/srv/old/wal"}}, together, "/srv/old/wal"},
 		"moved data":          {facts.Host{IsMoved: true, MovedTo: "/ssd/etcd"}, always, "/ssd/etcd"},
 		"an empty marker":     {facts.Host{IsMoved: true}, always, "move-data"},
-		"a busy host":         {facts.Host{CutShort: true}, always, "in time"},
+		"a busy host":         {facts.Host{NotRead: timedOut(facts.HostProbes, "b")}, always, "in time"},
 		"a broken wrapper":    {facts.Host{BrokenCommand: "/bin/wrapper"}, always, "/bin/wrapper"},
 		"a stray log":         {facts.Host{StrayWALFiles: []string{"/w/1-1.wal"}}, always, "/w/1-1.wal"},
 		"a copy, and another mount": {
@@ -271,7 +271,7 @@ func setProbed(h *facts.Host, found facts.Host) {
 	h.Unmounted, h.LacksInodes, h.IdleDisks = found.Unmounted, found.LacksInodes, found.IdleDisks
 	h.OtherWALs, h.StrayWALFiles, h.Setup = found.OtherWALs, found.StrayWALFiles, found.Setup
 	h.IsMoved, h.MovedTo = found.IsMoved, found.MovedTo
-	h.Confined, h.BrokenCommand, h.CutShort = found.Confined, found.BrokenCommand, found.CutShort
+	h.Confined, h.BrokenCommand, h.NotRead = found.Confined, found.BrokenCommand, found.NotRead
 }
 
 func TestEachDoubtHasItsFix(t *testing.T) {

@@ -74,7 +74,7 @@ func TestReinstalled(t *testing.T) {
 			"a mount":   {size: 3, hosts: []int{1}, change: func(f *fixture) { f.Hosts[1].Unmounted.Dir = "/opt" }, says: "/opt is not mounted"},
 			"a WAL":     {size: 3, hosts: []int{1}, change: func(f *fixture) { f.Hosts[1].OtherWALs = []string{"/srv/wal"} }, says: "/srv/wal"},
 			"a disk":    {size: 3, hosts: []int{1}, change: func(f *fixture) { f.Hosts[1].IdleDisks = []string{"/dev/sdb"} }, says: "/dev/sdb"},
-			"a timeout": {size: 3, hosts: []int{1}, change: func(f *fixture) { f.Hosts[1].CutShort = true }, says: "in time"},
+			"a timeout": {size: 3, hosts: []int{1}, change: func(f *fixture) { f.Hosts[1].NotRead = timedOut(facts.HostProbes, "b") }, says: "in time"},
 		} {
 			f := withData(c.size)
 			f.Runs = []facts.Run{{ID: "r0", Succeeded: true}}

@@ -24,8 +24,17 @@ type Report struct {
 	Leases   etcd.Leases
 	At       time.Time
 	Took     time.Duration
+	// TimedOut is the readings that have run out of time, and on which the repair of a fault depends. A check with a higher
+	// Options.Repetition gives them more time.
+	TimedOut []SlowReading
 
 	maySalvage bool
+}
+
+// SlowReading is a reading that has run out of time.
+type SlowReading struct {
+	What     string // such as "the WAL and database of etcd-1"
+	Advances bool   // it was still making progress; only a repetition measures that
 }
 
 // HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of a member.

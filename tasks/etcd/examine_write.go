@@ -35,12 +35,18 @@ func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (l
 
 // FindWrite is LacksWrite. It also reports whether the member proves that its cluster has not reached the revision.
 func FindWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks, isBehind bool) {
+	lacks, isBehind, _ = SeekWrite(ctx, l, endpoint, w) // an error proves nothing
+	return lacks, isBehind
+}
+
+// SeekWrite is FindWrite, with an error if the member has not answered the question.
+func SeekWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks, isBehind bool, err error) {
 	a, err := access.New(l, Reach{Endpoints: []string{endpoint}})
 	if err != nil {
-		return false, false
+		return false, false, err
 	}
 	has := func(r *clientv3.GetResponse) bool { return len(r.Kvs) == 1 && SumValue(r.Kvs[0].Value) == w.Sum }
-	_ = a.ReadFrom(ctx, endpoint, func(c *access.Client) error { // an error proves nothing
+	err = a.ReadFrom(ctx, endpoint, func(c *access.Client) error {
 		now, err := c.Get(c.RequestCtx, string(w.Key))
 		if err != nil || has(now) {
 			return err
@@ -51,9 +57,12 @@ func FindWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (la
 			return nil
 		}
 		lacks, isBehind = err == nil && !has(then), errors.Is(err, rpctypes.ErrFutureRev)
+		if isBehind {
+			return nil
+		}
 		return err
 	})
-	return lacks, isBehind
+	return lacks, isBehind, err
 }
 
 // sumPageTimeout limits each request of SumKeys, whose number grows with the database.

@@ -26,6 +26,8 @@ type Comparison struct {
 	// Stamp changes when the member gets new entries or another database, but not by a start that fails. It is "" if
 	// the member's data could not be read.
 	Stamp string
+	// Unread is the error of a WAL that might have decided an Unknown relation; nil if there is none.
+	Unread error `json:"-"`
 }
 
 // Entry identifies an entry of a WAL.

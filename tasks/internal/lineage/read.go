@@ -26,16 +26,18 @@ type Request struct {
 func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Reader, dirs ondisk.Dirs) Comparison {
 	own, err := readExcerpt(ctx, host, Request{Dirs: dirs})
 	if err != nil {
-		return unknown("its WAL could not be read (%v)", err)
+		return Comparison{Why: fmt.Sprintf("its WAL could not be read (%v)", err), Unread: err}
 	}
 	if len(own.Entries) == 0 {
 		return unknown("its WAL has no entries to compare")
 	}
 	first, last := own.Entries[0], own.Entries[len(own.Entries)-1]
 	found := unknown("no serving member's WAL could be read")
+	var unread error
 	for _, voter := range c.Complete() {
 		theirs, err := readCommitted(ctx, l, voter, first.Index, last.Index)
 		if err != nil {
+			unread = err
 			continue // any voter will do
 		}
 		found = compareEntries(own, theirs)
@@ -45,6 +47,9 @@ func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Read
 	}
 	if found.Relation == Unknown && isOfLaterTerm(last, c) {
 		found = Comparison{Relation: Diverged, Why: fmt.Sprintf("its WAL has entries of raft term %d, which the cluster has not reached", last.Term)}
+	}
+	if found.Relation == Unknown {
+		found.Unread = unread
 	}
 	if !own.DatabaseUnread {
 		found.Stamp = fmt.Sprint(last, own.Applied, own.Revision)

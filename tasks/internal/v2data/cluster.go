@@ -36,17 +36,27 @@ const (
 func CountLive(ctx context.Context, l engine.Look, c world.Cluster) int {
 	ctx, cancel := context.WithTimeout(ctx, liveTimeout)
 	defer cancel()
+	keys, _ := ReadLive(ctx, l, c) // zero is no proof
+	return keys
+}
+
+// ReadLive is CountLive without a time limit of its own. The error says why the member may have more keys.
+func ReadLive(ctx context.Context, l engine.Look, c world.Cluster) (keys int, err error) {
 	m := lists.Find(c.Members, func(m world.Member) bool { return m.Health == world.Healthy })
 	if m == nil {
 		m = lists.Find(c.Members, func(m world.Member) bool { return m.Version != "" })
 	}
 	if m == nil || !MayHave(m.Version) {
-		return 0
+		return 0, nil
 	}
 	if listed := countListed(ctx, l, m.Endpoint, c.ID); listed > 0 {
-		return listed
+		return listed, nil
 	}
-	return readHost(ctx, l, m.Host, readBriefly).keys
+	stored := readHost(ctx, l, m.Host, readBriefly)
+	if stored.unread != "" {
+		return stored.keys, errors.New(stored.unread)
+	}
+	return stored.keys, nil
 }
 
 // listedNode is a key or a directory in an answer of the v2 API.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/repair"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
@@ -175,14 +176,15 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
 		SkipData: f.watch, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
 		RenewalVars: t.renewalVars, TrialTime: t.trialTime, SampleTime: t.sampleTime, ShowSampling: t.showSampling,
-		Outsider: t.outsider,
+		Outsider: t.outsider, Repetition: t.repetition,
 	})
 	t.remembered = nil
 	switch {
 	case ctx.Err() != nil:
 		return r, runs.ErrInterrupted
 	case errors.Is(err, context.DeadlineExceeded):
-		return r, fmt.Errorf("the check did not finish within %s, since members or hosts answer too slowly. Look at their load, and check again", limit)
+		err = fmt.Errorf("the check did not finish within %s, since members or hosts answer too slowly. Look at their load, and check again", limit)
+		return r, engine.Tag(err, repair.ErrCheckTimedOut)
 	case err != nil:
 		return r, engine.Tag(err, runs.ErrInput)
 	}
@@ -199,6 +201,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 		}
 		r.Findings[n].Commands = addInit(t.naming, found.Commands)
 		for i, remedy := range found.Remedies {
+			found.Remedies[i].Cost = t.scrub.Message(remedy.Cost) // it quotes why something was not read
 			if !slices.Contains(found.Commands, remedy.Command) { // it is shown by itself
 				found.Remedies[i].Command = strings.Join(addInit(t.naming, []string{remedy.Command}), " && ")
 			}

@@ -38,6 +38,7 @@ type checkTarget struct {
 	renewalVars  []string            // see check.Options
 	outsider     string              // the same
 	trialTime    time.Duration       // the same
+	repetition   int                 // the same
 	sampleTime   time.Duration       // the same
 	showSampling func(time.Duration) // the same
 	findWorking  func(context.Context) *runs.Holder

@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"errors"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -108,12 +109,22 @@ func (r *repairCommand) Check() (check.Report, error) {
 	report, err := repair.Settle(in.Ctx,
 		func() (check.Report, error) { return checkOnce(in.Ctx, r.ui, f, t) },
 		r.newWaitingView())
-	if err != nil || !report.HasUnfinishedTrial() {
-		return report, err
+	return repair.Reread(report, err, func(p repair.Patience) (check.Report, error) {
+		r.showRereading(p.Readings)
+		t.trialTime, t.repetition = p.TrialTime, p.Repetition
+		return checkOnce(in.Ctx, r.ui, f, t)
+	})
+}
+
+// showRereading says why the repair checks again.
+func (r *repairCommand) showRereading(readings []string) {
+	if len(readings) == 0 {
+		r.ui.Screen.Show("  testing what a copy of the data is still good for")
+		return
 	}
-	r.ui.Screen.Show("  testing what a copy of the data is still good for")
-	t.trialTime = report.TrialTime()
-	return checkOnce(in.Ctx, r.ui, f, t)
+	r.ui.Screen.Show()
+	r.ui.Notice("repair_wait", "", "Reading again with more time: "+strings.Join(readings, "; ")+".")
+	r.ui.Screen.Show("  checking the cluster and its hosts")
 }
 
 // newWaitingView returns what shows why the repair waits. Without a terminal, it prints the progress now and then.

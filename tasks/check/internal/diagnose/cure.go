@@ -34,6 +34,7 @@ const (
 	ChooseDataAndStop
 	StopToReadData
 	KeepNewerData
+	ReadAgain
 	CorrectAddress
 	ReconnectMember
 	ReconnectHost // Hosts

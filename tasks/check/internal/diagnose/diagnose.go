@@ -65,6 +65,9 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.Tolerance = j.tolerance()
 	if j.judgePackagesInPlace() || j.judgeSeparate() { // all other rules assume that an ID means one member
 		j.Status, j.Level = SeveralAnswer, Critical
+		for _, found := range j.Findings {
+			j.noteNotRead(found)
+		}
 		return &j.Diagnosis
 	}
 	j.members = j.listMembers()
@@ -118,6 +121,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.addPreparations(found)
 		j.leaveToManager(found)
 		j.leaveSharedMachine(found)
+		j.noteNotRead(found)
 		j.Level = max(j.Level, found.Level)
 	}
 	return &j.Diagnosis

@@ -76,7 +76,7 @@ func (j *judge) findDoubt(h *facts.Host, isSuspicious bool) *Obstacle {
 		return newObstacle(h, LeaderUnreached, NeedNetwork, cut...)
 	case h.BrokenCommand != "":
 		return newObstacle(h, CommandBroken, NeedProgram)
-	case h.CutShort:
+	case h.IsCutShort():
 		return newObstacle(h, ProbesCutShort, NeedHost)
 	case len(untested) > 0:
 		return newObstacle(h, UnitUntested, NeedSettings, untested...)

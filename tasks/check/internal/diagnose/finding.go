@@ -26,6 +26,8 @@ type Finding struct {
 	Progress   []Progress    // of members that will serve if they are left alone
 	Delay      time.Duration // roughly what a cause of slowness adds to a write; it orders those findings
 
+	NotRead []facts.NotRead // set if no data was found to recover from
+
 	Uncompacted compaction.Settings // set if a full database may lack auto-compaction
 
 	Cure      Cure

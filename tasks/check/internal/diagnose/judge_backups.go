@@ -25,8 +25,8 @@ func (j *judge) judgeBackups() {
 			small = newest
 		}
 		switch {
-		case d.Unread != "":
-			j.add(Warning, "backups-unread", wholeCluster, BackupsUnread{d.Unread})
+		case d.NotRead != nil:
+			j.add(Warning, "backups-unread", wholeCluster, BackupsUnread{d.NotRead.Why})
 		case newest != nil && !world.CheckReadable(j.Cluster.LowestRelease(), newest.Version).Holds:
 			old.Unreadable = append(old.Unreadable, d.Name)
 		case d.MaxAge == 0:

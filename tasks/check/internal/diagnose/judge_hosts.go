@@ -52,7 +52,7 @@ func (j *judge) judgeUnread() {
 	var problems []HostsUnread
 	hosts := map[HostsUnread][]string{}
 	for _, h := range j.Hosts {
-		isComplete := h.WasRead() && !h.CutShort
+		isComplete := h.WasRead() && !h.IsCutShort()
 		if isComplete || j.ServingOn(h.Name) == nil {
 			continue
 		}

@@ -34,7 +34,7 @@ func (j *judge) judgeInventory() {
 			retired = append(retired, name)
 		case len(candidates) > 0 && m.Host == recovery.Usable:
 			f := j.addOn(Warning, "host-unread", h, MembershipUnknown{candidates}).require(NeedHost, name)
-			f.Passing = h.DataTimedOut
+			f.Passing = h.HasTimedOut(facts.MemberData)
 		default:
 			j.judgeNonMember(m, h)
 		}

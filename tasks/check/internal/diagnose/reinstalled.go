@@ -62,7 +62,7 @@ func (j *judge) knowsOtherData(h *facts.Host) bool {
 func withoutEtcd(h *facts.Host) *facts.Host {
 	empty := &facts.Host{
 		Name: h.Name, Unit: h.Unit, State: "inactive", NoData: true, Alone: true,
-		CutShort: h.CutShort, HeldBy: h.HeldBy, Incompatible: h.Incompatible, ForcesNew: h.ForcesNew,
+		NotRead: h.NotRead, HeldBy: h.HeldBy, Incompatible: h.Incompatible, ForcesNew: h.ForcesNew,
 		DataDir: h.DataDir, IdleDisks: h.IdleDisks, Addresses: h.Addresses, MayDial: h.MayDial,
 		Activity: &world.HostEvidence{Host: h.Name, Looked: true},
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
@@ -23,6 +24,7 @@ type Remedy struct {
 
 	Cost      Cost
 	Condition Condition
+	NotRead   []facts.NotRead // set if it gives up data
 
 	// What Cost and Condition refer to.
 	Host         string

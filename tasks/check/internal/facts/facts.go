@@ -41,6 +41,8 @@ type Facts struct {
 	RenewalVars    []string // variables for renew-certificates, each NAME=VALUE
 	Pace           Pace
 	PeerProbes     []PeerProbe `json:",omitempty"` // only if a member runs, and does not serve or lacks a connection
+	NotRead        []NotRead   `json:",omitempty"` // only the readings of the live cluster; see ListNotRead
+	IsRepetition   bool        `json:",omitempty"` // the readings had more time than usual
 	Naming
 	Now time.Time
 }
@@ -57,14 +59,14 @@ type Destination struct {
 	MaxAge  time.Duration // zero if backups may have any age
 	Backups []backup.Backup
 	Ranges  []backup.Range `json:",omitempty"` // of a continuous backup, the newest last
-	Unread  string         // the error, if it could not be read
+	NotRead *NotRead       `json:",omitempty"` // nil if it was read
 }
 
 // NewDestination leaves out how the destination is reached.
 func NewDestination(c backup.Contents) Destination {
 	d := Destination{Name: c.Place.Name, MaxAge: c.Place.MaxAge, Backups: c.Backups, Ranges: c.Ranges}
 	if c.Err != nil {
-		d.Unread = c.Err.Error()
+		d.NotRead = &NotRead{Subject: StoredBackups, Of: d.Name, Why: c.Err.Error()}
 	}
 	return d
 }

@@ -15,13 +15,16 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
-// Host is all that was read on a host of the inventory. What could not be read is zero.
+// Host is all that was read on a host of the inventory. What could not be read is zero; see NotRead.
 type Host struct {
-	Name     string
-	Why      string        // why it could not be read; "" if it was
-	Unread   UnreadCause   // the kind of Why
-	Login    *RefusedLogin `json:",omitempty"` // set if the host answers, but no login was made
-	CutShort bool          // some probes have timed out, so a probe that has found nothing proves nothing
+	Name   string
+	Why    string        // why it could not be read; "" if it was
+	Unread UnreadCause   // the kind of Why
+	Login  *RefusedLogin `json:",omitempty"` // set if the host answers, but no login was made
+
+	NotRead []NotRead `json:",omitempty"` // the readings without a result, on a host that has answered
+	// ReadingAdvances is set if data was still being read there when the time ran out. Only a repetition measures it.
+	ReadingAdvances bool `json:",omitempty"`
 
 	// The unit.
 	Manager               string // the tool that runs etcd instead of a unit: kubeadm, k3s or rke2
@@ -102,7 +105,6 @@ type Host struct {
 	// except that a disconnected host also has Journal, BrokenCommand, Addresses and MayDial.
 	Examined bool
 	Evidence
-	DataTimedOut  bool `json:",omitempty"` // Data is nil because reading it took too long
 	V2            V2
 	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
 	Trial         datatrial.Result   // see NeedsTrial
@@ -137,12 +139,12 @@ type V2 struct {
 	LacksEtcdctl  bool // that can back up v2 data
 }
 
-// UnreadCause is the kind of reason for which a host was not read.
+// UnreadCause is the kind of reason for which something was not read.
 type UnreadCause int
 
 const (
 	OtherCause  UnreadCause = iota // also if it was read
-	TimedOut                       // it has not answered at all
+	TimedOut                       // it has not answered in time
 	Unreachable                    // the connection has failed
 )
 
@@ -294,10 +296,9 @@ func (h *Host) LacksData() bool {
 	return h.NoData || (d != nil && !d.Exists)
 }
 
-// Salvage is what a salvage of a host's data has given. A complete one is among the sources.
+// Salvage is what a salvage of a host's data has given. A complete one is among the sources, and a failed one in NotRead.
 type Salvage struct {
 	IsPartial bool
-	Failure   string // why there is no result; "" if there is one
 }
 
 // NeedsTrial reports whether only etcd can tell if it starts with the data.

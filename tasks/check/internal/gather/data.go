@@ -2,6 +2,8 @@ package gather
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"path"
 	"slices"
 
@@ -16,12 +18,13 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
-// readData reads log and database of a host; nil if that is not possible.
-func readData(ctx context.Context, r conn.Reader, h *hostReader) *snapshot.Holdings {
+// readData reads log and database of a host; nil if that is not possible, which is noted under the subject.
+func readData(ctx context.Context, r conn.Reader, h *hostReader, s facts.Subject) *snapshot.Holdings {
 	db, _ := r.Stat(ctx, ondisk.DefaultDirs(h.DataDir).Database()) // one that is missing has no size
 	for try := 1; ; try++ {
 		data, err := snapshot.ReadHoldings(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
 		if err != nil {
+			h.noteNotRead(ctx, s, err)
 			return nil
 		}
 		if !data.Locked || !h.Loops || try == 3 { // an etcd that ends after each start has the lock for a moment
@@ -42,10 +45,13 @@ func (h *hostReader) findDirs() ondisk.Dirs {
 // gets nothing but the log. A restored cluster has one from its beginning.
 func lacksWritesInLog(ctx context.Context, r conn.Reader, h *hostReader) bool {
 	files, err := r.ReadDir(ctx, ondisk.DefaultDirs(h.DataDir).SnapDir())
+	if !errors.Is(err, fs.ErrNotExist) {
+		h.noteNotRead(ctx, facts.LeaderWAL, err)
+	}
 	if err != nil || slices.ContainsFunc(files, func(f conn.Info) bool { return path.Ext(f.Path) == ".snap" }) {
 		return false
 	}
-	d := readData(ctx, r, h)
+	d := readData(ctx, r, h, facts.LeaderWAL)
 	return d != nil && d.LogLacksWrites
 }
 
@@ -56,20 +62,34 @@ func (h *hostReader) compareHistory(ctx context.Context, l engine.Look, c world.
 	if !isListed || !lineage.ServesWithout(&c, h.Name) {
 		return lineage.Comparison{}
 	}
-	return lineage.Compare(ctx, l, c, r, h.findDirs())
+	found := lineage.Compare(ctx, l, c, r, h.findDirs())
+	if d.LogReadable { // else the damage is the result
+		h.noteNotRead(ctx, facts.MemberHistory, found.Unread)
+	}
+	return found
 }
 
-// isForked reports whether all complete members lack the last write in the host's database.
+// isForked reports whether all complete members lack the last write in the host's database. It follows compareHistory.
 func (h *hostReader) isForked(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	complete, o := c.Complete(), h.Outline()
 	if !c.Known || len(complete) == 0 || o == nil || o.LastPut == nil {
 		return false
 	}
 	isUsed := h.Data.Locked && c.OnHost(h.Name) != nil // so its revision is not compared as that of a copy
-	return !slices.ContainsFunc(complete, func(m world.Member) bool {
-		lacks, isBehind := etcd.FindWrite(ctx, l, m.Endpoint, *o.LastPut)
-		return !lacks && (!isBehind || !isUsed)
-	})
+	var unread error
+	for _, m := range complete {
+		lacks, isBehind, err := etcd.SeekWrite(ctx, l, m.Endpoint, *o.LastPut)
+		mayHave := !lacks && (!isBehind || !isUsed)
+		if err != nil {
+			unread = err
+		} else if mayHave {
+			return false
+		}
+	}
+	if h.Lineage.Relation == lineage.Unknown { // else the WALs have answered the question
+		h.noteNotRead(ctx, facts.MemberHistory, unread)
+	}
+	return unread == nil
 }
 
 // breakTie sets e.Data.Different if the voters that serve have different data and no majority, and the intact database

@@ -1,6 +1,7 @@
 package gather
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -24,12 +25,15 @@ const (
 	suspectTimeout = 18 * time.Second
 	// mostPageBytes is the size of the largest database whose pages can be read in that time.
 	mostPageBytes = 3 << 30
+	// searchTimeout limits the search for other WALs below one directory.
+	searchTimeout = 2 * time.Second
 )
 
 // examineHosts takes the closer look. In a healthy cluster with keys, it reads at most the WAL of the leader.
 func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
-	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stretch(suspectTimeout, g.options.Repetition))
 	defer cancel()
+	defer g.watchReaders(ctx)()
 	var all sync.WaitGroup
 	defer all.Wait()
 	isDown := func(h *hostReader) bool { return !g.Facts.Cluster.Known || !g.servesAsMember(h) }
@@ -38,12 +42,19 @@ func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 		needsWAL := !isDown(h) && g.needsWALOf(*g.Facts.ServingOn(h.Name))
 		mayMissData := !isDown(h) && h.DataDir != "" && g.isClusterEmpty()
 		canProbe := h.WasRead() && h.Manager == "" && h.Start.Known
+		if !canProbe && isDown(h) && h.DataDir != "" {
+			h.noteNotRead(ctx, facts.MemberData, errNoSettings)
+		}
 		if !canProbe || (!needsSetups && !needsWAL && !mayMissData) {
 			continue
 		}
 		r, err := g.look.At(ctx, h.Name)
 		if err != nil {
-			continue // it was read a moment ago, and the next check says why
+			h.noteNotRead(ctx, facts.HostProbes, err)
+			if isDown(h) {
+				h.noteNotRead(ctx, facts.MemberData, err)
+			}
+			continue
 		}
 		h.Examined = isDown(h) || focus.AllHosts
 		if needsSetups {
@@ -88,23 +99,32 @@ func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader)
 		h.Listening, h.Unreached = dialMembers(ctx, r, h.seen.Unit.Name, g.options.Hosts, 3*dialTimeout)
 	}) // a busy host is not cut off
 	if h.DataDir == "" {
+		h.noteNotRead(ctx, facts.MemberData, errNoDataDir)
 		return
 	}
 	all.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readPermissions(ctx, r) }) })
-	if !g.options.SkipData {
-		h.Data = readData(ctx, r, h)
-		h.DataTimedOut = h.Data == nil && ctx.Err() != nil
-		all.Go(func() { h.readV2(ctx, r) })
-		h.Forked = h.isForked(ctx, g.look, g.Facts.Cluster)
-		h.Lineage = h.compareHistory(ctx, g.look, g.Facts.Cluster, r)
+	if g.options.SkipData {
+		h.noteNotRead(ctx, facts.MemberData, errDataSkipped)
+		return
+	}
+	h.Data = readData(ctx, r, h, facts.MemberData)
+	all.Go(func() { h.readV2(ctx, r) })
+	h.Lineage = h.compareHistory(ctx, g.look, g.Facts.Cluster, r)
+	h.Forked = h.isForked(ctx, g.look, g.Facts.Cluster)
+}
+
+// runProbes is probe.Run, and notes if the probes were cut short.
+func (h *hostReader) runProbes(ctx context.Context, r conn.Reader, probes func(conn.Reader)) {
+	if probe.Run(ctx, r, probes) {
+		h.noteNotRead(ctx, facts.HostProbes, cmp.Or(ctx.Err(), conn.ErrUnreachable))
 	}
 }
 
-// runProbes is probe.Run, and sets CutShort.
-func (h *hostReader) runProbes(ctx context.Context, r conn.Reader, probes func(conn.Reader)) {
-	if probe.Run(ctx, r, probes) {
-		h.noteCut.Do(func() { h.CutShort = true })
-	}
+// findOtherWALs returns what the search has found, and notes if it has not finished.
+func (h *hostReader) findOtherWALs(ctx context.Context, p probe.Host) []string {
+	dirs, err := p.FindOtherLogs(ctx, stretch(searchTimeout, h.repetition))
+	h.noteNotRead(ctx, facts.OtherWALs, err)
+	return dirs
 }
 
 func (h *hostReader) newProbe(r conn.Reader) probe.Host {
@@ -144,7 +164,7 @@ func (h *hostReader) readClues(ctx context.Context, r conn.Reader, isDisconnecte
 	})
 	h.LacksInodes = p.LacksInodes(ctx)
 	h.IdleDisks = p.ListIdleDisks(ctx)
-	h.OtherWALs = lists.Without(h.withoutNeighbours(p.FindOtherLogs(ctx)), h.listForeignWALs()...)
+	h.OtherWALs = lists.Without(h.withoutNeighbours(h.findOtherWALs(ctx, p)), h.listForeignWALs()...)
 }
 
 // listForeignWALs returns the WAL directories that the etcd of another service or container has open. An etcd that was

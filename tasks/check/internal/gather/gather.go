@@ -13,7 +13,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -36,6 +35,9 @@ type Options struct {
 	// TrialTime is how long a member's etcd may take to start on a copy of incomplete data. Zero allows a few seconds,
 	// and only little data. It also limits the salvage of damaged data, which zero leaves out. See Report.HasUnfinishedTrial.
 	TrialTime time.Duration
+	// Repetition counts the checks before this one in which a reading has run out of time. The time limits grow with it.
+	// See Report.TimedOut.
+	Repetition int
 	// SampleTime is how long to measure why the cluster is slow. The report then has only faults and findings about speed.
 	// With zero, the check measures briefly, and only if it has a reason.
 	SampleTime time.Duration
@@ -77,7 +79,7 @@ type Reading struct {
 func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*Reading, error) {
 	g := &Reading{look: l, options: o, Facts: facts.Facts{
 		Endpoints: endpoints, Client: l.Cluster, InventoryHosts: o.Hosts, Outsider: o.Outsider,
-		Rejoining: o.Rejoining, RenewalVars: o.RenewalVars, Naming: o.Naming, Now: time.Now(),
+		Rejoining: o.Rejoining, RenewalVars: o.RenewalVars, Naming: o.Naming, Now: time.Now(), IsRepetition: o.Repetition > 0,
 	}}
 	f := &g.Facts
 	first := l
@@ -87,7 +89,7 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 	var all sync.WaitGroup
 	all.Go(func() { g.readHosts(ctx, first) })
 	if o.Backups != nil {
-		all.Go(func() { f.Backups = lists.Map(o.Backups.read(ctx, l), facts.NewDestination) })
+		all.Go(func() { f.Backups = o.Backups.listDestinations(ctx, l, f.IsRepetition) })
 	}
 	if o.ReadTimers != nil {
 		all.Go(func() { f.Timers = o.ReadTimers(ctx) })

@@ -33,7 +33,9 @@ type hostReader struct {
 	seen     *inspect.Host     // empty if the host was not read
 	reader   conn.Reader       // nil if the host was not read
 	tlsFiles *etcd.CertificateFiles
-	noteCut  sync.Once // sets CutShort, since probes run side by side
+	noting   sync.Mutex // guards NotRead, since readings run side by side
+
+	repetition int // see Options
 
 	failedStart time.Time // when the process began that has logged Failure
 }
@@ -47,17 +49,19 @@ const hostTimeout = 5 * time.Second
 
 // readHosts reads all hosts at once.
 func (g *Reading) readHosts(ctx context.Context, l engine.Look) {
-	first, cancel := context.WithTimeout(ctx, hostTimeout)
+	repetition := g.options.Repetition
+	first, cancel := context.WithTimeout(ctx, stretch(hostTimeout, min(repetition, 1))) // a lost host must not delay each repetition more
 	defer cancel()
 	network := newNetwork(l, g.options.Hosts)
 	var all sync.WaitGroup
 	for i, spec := range g.options.Hosts {
 		c := l.Cluster.On(spec.Name)
 		h := &hostReader{Host: &facts.Host{Name: spec.Name, Unit: c.Unit, DataDir: c.DataDir}, spec: spec, peers: g.options.Hosts, seen: &inspect.Host{}}
+		h.repetition = repetition
 		g.hosts = append(g.hosts, h)
 		g.Facts.Hosts = append(g.Facts.Hosts, h.Host)
 		all.Go(func() {
-			r, seen, err := inspectHost(ctx, first, l, spec.Name, c)
+			r, seen, err := inspectHost(ctx, first, l, spec.Name, c, repetition)
 			network.arrive(i, r, seen)
 			if err == nil {
 				var trying sync.WaitGroup
@@ -81,7 +85,7 @@ func ReadEphemeral(ctx context.Context, l engine.Look, hosts []string) []*facts.
 	ctx, cancel := context.WithTimeout(ctx, 2*hostTimeout)
 	defer cancel()
 	return lists.MapParallel(hosts, func(host string) *facts.Host {
-		r, seen, err := inspectHost(ctx, ctx, l, host, l.Cluster.On(host))
+		r, seen, err := inspectHost(ctx, ctx, l, host, l.Cluster.On(host), 0)
 		if err != nil {
 			return &facts.Host{Name: host, Why: describeUnread(host, err)}
 		}
@@ -120,7 +124,7 @@ func openHost(ctx context.Context, l engine.Look, host string) (conn.Reader, err
 
 // inspectHost returns what runs on a host and what would start, and a reader that remembers its answers. The host has to
 // answer before first ends. If it does, it gets more time for the rest, since a busy container engine is not a dead host.
-func inspectHost(ctx, first context.Context, l engine.Look, host string, c engine.Cluster) (conn.Reader, *inspect.Host, error) {
+func inspectHost(ctx, first context.Context, l engine.Look, host string, c engine.Cluster, repetition int) (conn.Reader, *inspect.Host, error) {
 	r, err := openHost(first, l, host)
 	if err != nil {
 		return nil, nil, err
@@ -137,7 +141,7 @@ func inspectHost(ctx, first context.Context, l engine.Look, host string, c engin
 	seen, err := inspectMember(first, r, c)
 	reading.Wait()
 	if hasAnswered && first.Err() != nil {
-		ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
+		ctx, cancel := context.WithTimeout(ctx, stretch(suspectTimeout, repetition))
 		defer cancel()
 		seen, err = inspectMember(ctx, r, c)
 	}
@@ -159,7 +163,7 @@ func inspectMember(ctx context.Context, r conn.Reader, c engine.Cluster) (*inspe
 
 // read takes what was seen on a host, and reads the rest in the same round trips.
 func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host, c engine.Cluster) error {
-	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stretch(hostTimeout, h.repetition))
 	defer cancel()
 	h.seen = seen
 	h.reader = r
@@ -196,7 +200,7 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 	}
 	err := h.readUnit(ctx, r, seen)
 	reading.Wait()
-	h.CutShort = h.CutShort || ctx.Err() != nil
+	h.noteNotRead(ctx, facts.HostProbes, ctx.Err())
 	h.seen = &withData
 	h.DataDir = withData.DataDir
 	h.NoData = withData.NoData

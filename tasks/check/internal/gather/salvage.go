@@ -22,6 +22,7 @@ func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	defer g.watchReaders(ctx)()
 	f := &g.Facts
 	var best, others []sources.Source // with an intact base, and with a damaged one
 	var covered uint64                // the last write that no other host's salvage would be preferred for
@@ -34,7 +35,7 @@ func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
 		r, err := g.salvage(ctx, h)
 		switch {
 		case err != nil:
-			h.Salvage.Failure = err.Error()
+			h.NotRead = append(h.NotRead, newNotRead(ctx, facts.SalvagedData, name, err))
 		case !r.Complete:
 			h.Salvage.IsPartial = true
 		case r.BaseKind == "database" && len(f.Sources.Sources) > 0: // another host's WAL may reach back to a backup

@@ -18,7 +18,7 @@ import (
 
 // examineUnconfigured looks for a member's data and disks on the hosts that have no settings that would lead to them.
 func (g *Reading) examineUnconfigured(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stretch(suspectTimeout, g.options.Repetition))
 	defer cancel()
 	dirs := g.listUsualDirs()
 	var all sync.WaitGroup
@@ -84,6 +84,6 @@ func (h *hostReader) readUnconfigured(ctx context.Context, r conn.Reader, dataDi
 	h.Unconfigured = true
 	h.Unmounted = cmp.Or(h.Unmounted, p.FindMissingMountOf(ctx, lists.Union([]string{p.DataDir}, usualDirs)))
 	h.IdleDisks = p.ListIdleDisks(ctx)
-	h.OtherWALs = lists.Without(lists.Union(h.OtherWALs, h.withoutNeighbours(p.FindOtherLogs(ctx))), append(h.listForeignWALs(), h.WALDir)...)
+	h.OtherWALs = lists.Without(lists.Union(h.OtherWALs, h.withoutNeighbours(h.findOtherWALs(ctx, p))), append(h.listForeignWALs(), h.WALDir)...)
 	h.WALDir = cmp.Or(h.WALDir, p.LogDir())
 }

@@ -22,12 +22,14 @@ func (g *Reading) isClusterEmpty() bool {
 // findUnusedData returns the other data directories on a host that its member may have been meant to use.
 func (g *Reading) findUnusedData(ctx context.Context, r conn.Reader, h *hostReader) (found []facts.UnusedData) {
 	var wals []string
-	h.runProbes(ctx, r, func(r conn.Reader) { wals = h.newProbe(r).FindOtherLogs(ctx) })
+	h.runProbes(ctx, r, func(r conn.Reader) { wals = h.findOtherWALs(ctx, h.newProbe(r)) })
 	for _, dir := range h.listUnclaimedDirs(wals) {
 		unused := facts.UnusedData{Dir: dir}
 		var data snapshot.Holdings
 		if !g.options.SkipData {
-			data, _ = snapshot.ReadHoldings(ctx, r, unused.Dir, "", true) // data that cannot be read may have keys
+			var err error
+			data, err = snapshot.ReadHoldings(ctx, r, unused.Dir, "", true) // data that cannot be read may have keys
+			h.noteNotRead(ctx, facts.OtherWALs, err)
 		}
 		if data.Outline != nil {
 			unused.Revision = data.Outline.Revision

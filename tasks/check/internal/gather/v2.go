@@ -6,6 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
@@ -20,7 +21,13 @@ func (g *Reading) countV2Keys(ctx context.Context, c world.Cluster) int {
 	if g.options.SkipData {
 		l.At = nil
 	}
-	return v2data.CountLive(ctx, l, c)
+	ctx, cancel := context.WithTimeout(ctx, stretch(hostTimeout, g.options.Repetition))
+	defer cancel()
+	keys, err := v2data.ReadLive(ctx, l, c)
+	if err != nil {
+		g.Facts.NotRead = append(g.Facts.NotRead, newNotRead(ctx, facts.V2Keys, "", err))
+	}
+	return keys
 }
 
 // readV2 is for a host on which no member serves, after its data was read.
@@ -28,7 +35,12 @@ func (h *hostReader) readV2(ctx context.Context, r conn.Reader) {
 	if o := h.Outline(); o != nil && !v2data.MayHave(o.Version) {
 		return
 	}
-	content, _ := v2data.Read(ctx, r, h.findDirs()) // keys in damaged data count too
+	content, err := v2data.Read(ctx, r, h.findDirs()) // keys in damaged data count too
+	isIntact := h.Data != nil && h.Data.Exists && h.Data.Problem == ""
+	mayHaveMore := isIntact || isInterrupted(ctx, err) // else the damage is the result
+	if mayHaveMore && !h.LacksData() {
+		h.noteNotRead(ctx, facts.V2Keys, err)
+	}
 	h.V2.Keys, h.V2.Refused = content.Keys, content.Refused
 	if content.Keys == 0 {
 		return

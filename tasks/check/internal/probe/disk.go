@@ -2,9 +2,11 @@ package probe
 
 import (
 	"context"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -62,10 +64,11 @@ func (h Host) LacksInodes(ctx context.Context) bool {
 }
 
 // logsScript prints the folders with a log of etcd, in and beside the data directory $1 and in the usual places.
-// It leaves out the folder $2.
+// It leaves out the folder $2. Each search has $3 seconds, and prints the line $4 if it needs more.
 const logsScript = `r=$SANDBOX_ROOT
 for top in "$1" "$(dirname "$1")" /var/lib /data /srv /mnt /opt; do
-	timeout 2 find -H "$r$top" -maxdepth 5 -path /proc -prune -o -name '????????????????-????????????????.wal' -exec echo {} \;
+	timeout "$3" find -H "$r$top" -maxdepth 5 -path /proc -prune -o -name '????????????????-????????????????.wal' -exec echo {} \;
+	case $? in 124 | 143) echo "$4" ;; esac
 done | sed 's,/[^/]*$,,' | sort -u | while read -r dir; do [ "$dir" -ef "$r$2" ] || echo "${dir#"$r"}"; done`
 
 // hiddenScript prints the folder $1 if it has a log below the mount on which it is. It takes that mount away in a
@@ -80,10 +83,18 @@ const hiddenScript = `[ -z "$SANDBOX_ROOT" ] || exit
 var setAside = lazyregexp.New(`\d{8}T\d{6}Z-[0-9a-f]{4}|\.failed-[0-9a-f]{15,16}\b`)
 
 // FindOtherLogs returns the folders with a log at which etcd does not look, and which no run has put there.
-func (h Host) FindOtherLogs(ctx context.Context) []string {
-	return slices.DeleteFunc(append(h.query(ctx, hiddenScript, h.LogDir()), h.query(ctx, logsScript, h.DataDir, h.LogDir())...), func(dir string) bool {
-		return setAside.MatchString(dir) || path.Ext(dir) == ".tmp" // of a start that has failed
-	})
+// limit is for each directory that is searched. With an error, the search has run out of time, and there may be more.
+func (h Host) FindOtherLogs(ctx context.Context, limit time.Duration) (dirs []string, err error) {
+	const unfinished = "unfinished"
+	dirs = h.query(ctx, hiddenScript, h.LogDir())
+	dirs = append(dirs, h.query(ctx, logsScript, h.DataDir, h.LogDir(), fmt.Sprint(limit.Seconds()), unfinished)...)
+	err = ctx.Err()
+	if slices.Contains(dirs, unfinished) {
+		err = context.DeadlineExceeded
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool {
+		return dir == unfinished || setAside.MatchString(dir) || path.Ext(dir) == ".tmp" // of a start that has failed
+	}), err
 }
 
 // ReadMoveMarker reports whether the data directory has the file that move-data leaves in the place of the data.

@@ -79,7 +79,7 @@ func TestFindOtherLogs(t *testing.T) {
 	const log = "/member/wal/0000000000000000-0000000000000000.wal"
 	h := newHost(t, "var/lib/etcd", "->../../srv/etcd", "srv/etcd"+log, "", "var/lib/etcd.replaced-20260101T000000Z-00ff"+log, "",
 		"var/lib/etcd.failed-54b40a57d371161"+log, "", "data/old.failed-2026"+log, "")
-	if got := h.FindOtherLogs(t.Context()); !slices.Equal(got, []string{"/data/old.failed-2026/member/wal"}) {
+	if got, err := h.FindOtherLogs(t.Context(), time.Minute); err != nil || !slices.Equal(got, []string{"/data/old.failed-2026/member/wal"}) {
 		t.Errorf("got %v, want only that in /data", got)
 	}
 }
@@ -110,7 +110,7 @@ func TestLogBesideARelativeFolder(t *testing.T) {
 	if h.Start, err = etcdunit.Read(t.Context(), h.Reader, h.Unit); err != nil {
 		t.Fatal(err)
 	}
-	if got := h.FindOtherLogs(t.Context()); h.LogDir() != "/log" || len(got) != 1 {
+	if got, err := h.FindOtherLogs(t.Context(), time.Minute); err != nil || h.LogDir() != "/log" || len(got) != 1 {
 		t.Errorf("got %v beside %s, want the log in the data directory beside /log", got, h.LogDir())
 	}
 }

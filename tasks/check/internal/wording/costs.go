@@ -65,7 +65,7 @@ func (w Writer) CostOf(r diagnose.Remedy) string {
 	if len(r.Emptied) > 0 {
 		text += " Find out first why " + prose.List(r.Emptied) + " lost their data at the same time."
 	}
-	return text
+	return text + describeNotRead(r.NotRead)
 }
 
 func (w Writer) describeCost(r diagnose.Remedy) string {
@@ -96,7 +96,7 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 		return "The v2 keys and v3 keys on " + r.Host + " are kept. You lose all writes that this member lacks" +
 			when(r.LostRevisions > 0, ": up to "+prose.Count(int(r.LostRevisions), "v3 revision")) + "." + typed
 	}
-	return costs[r.Cost]
+	return cmp.Or(describeUnprovedCost(r), costs[r.Cost])
 }
 
 func (w Writer) describePreparations(r diagnose.Remedy) string {

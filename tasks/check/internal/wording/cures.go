@@ -100,8 +100,13 @@ var cures = map[diagnose.CureKind]string{
 
 // describeCure returns usual, the cure of the problem, unless the diagnosis has chosen another.
 func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
+	if len(f.NotRead) > 0 {
+		return w.adviseReadingFirst(f) + w.describeSalvages()
+	}
 	c := f.Cure
 	switch c.Kind {
+	case diagnose.ReadAgain:
+		return "The data on " + prose.List(c.Hosts) + " could not be compared with the cluster in time. " + w.adviseMoreTime()
 	case diagnose.FixObstacle:
 		return w.describeObstacle(c.Obstacle).Cure
 	case diagnose.ChooseDataDir:

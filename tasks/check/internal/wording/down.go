@@ -34,7 +34,7 @@ func (w Writer) describeDownWith(d diagnose.Down, onHost string) string {
 	default:
 		why += "; its host: " + unit
 	}
-	found := cmp.Or(describeDataFault(d), h.Unowned, describeTolerated(h), when(h.DataTimedOut, "reading its data timed out"))
+	found := cmp.Or(describeDataFault(d), h.Unowned, describeTolerated(h), when(h.HasTimedOut(facts.MemberData), "reading its data timed out"))
 	if read := w.Reinstalled[h.Name]; read != nil {
 		why, found = describeReinstalled(read), ""
 	}

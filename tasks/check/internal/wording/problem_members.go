@@ -61,8 +61,8 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 		return say(fmt.Sprintf(noMember, f.About)+w.describeNonMember(f.Host, p), "")
 	case diagnose.MembershipUnknown:
 		why, cure := "its data was not read", "Check that the SSH user can read the data directory, and that the host's peer_urls in the inventory are correct."
-		if f.Host.DataTimedOut {
-			why, cure = "reading its data timed out", "Check again when that host is less busy."
+		if f.Host.HasTimedOut(facts.MemberData) {
+			why, cure = "reading its data timed out", w.adviseMoreTime()
 		}
 		return say(fmt.Sprintf("Cannot determine whether %s has a member, because %s. No member has its peer URL, but it may be the host of %s.",
 			f.About, why, strings.Join(lists.Map(p.Candidates, w.LabelOf), " or ")), cure)
@@ -91,7 +91,7 @@ func (w Writer) describeNonMember(h *facts.Host, p diagnose.HostWithoutMember) s
 		return " It cannot join: " + w.describeDown(down) + "."
 	case p.OtherID != "":
 		return fmt.Sprintf(" Its data belongs to cluster %s, and the members that answer belong to cluster %s.", p.OtherID, w.ID)
-	case h.DataTimedOut:
+	case h.HasTimedOut(facts.MemberData):
 		return " Reading the data on that host timed out."
 	}
 	return ""

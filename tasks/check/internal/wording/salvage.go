@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
@@ -20,10 +21,11 @@ func (w Writer) describeSalvages() (text string) {
 	for _, host := range w.Salvageable {
 		h := w.Host(host)
 		command := "`" + w.Command("salvage", host+":"+h.DataDir, "-o", "salvaged.db") + "`"
+		failure := h.FindNotRead(facts.SalvagedData)
 		if h.Salvage.IsPartial {
 			text += " The data of " + host + " can be salvaged only in part, which you have to decide on: " + command + " says what is lost."
-		} else {
-			text += " The data of " + host + " was not salvaged (" + prose.OneLine(h.Salvage.Failure) + "). " + command + " tries again, without a time limit."
+		} else if failure != nil {
+			text += " The data of " + host + " was not salvaged (" + whyNotRead(*failure) + "). " + command + " tries again, without a time limit."
 		}
 	}
 	return text
