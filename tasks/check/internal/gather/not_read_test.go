@@ -26,8 +26,6 @@ func (h readingHost) Query(ctx context.Context, c conn.Command) (conn.Result, er
 	return h.slowHost.Query(ctx, c)
 }
 
-func (readingHost) Stat(context.Context, string) (conn.Info, error) { return conn.Info{}, nil }
-
 func TestDataNotRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		repetition   int
@@ -63,7 +61,7 @@ func TestSlowDestinationIsReadAgain(t *testing.T) {
 			Cluster: engine.Cluster{Name: "demo", Backups: []engine.BackupPlace{{Name: "nas", Host: "nas", Directory: "/backups"}}},
 			At: func(ctx context.Context, _ string) (conn.Reader, error) {
 				engine.Sleep(ctx, 2*backupsTimeout)
-				return readingHost{}, ctx.Err()
+				return slowHost{}, ctx.Err()
 			},
 		}
 		var b Backups
