@@ -133,7 +133,7 @@ phase "agree" {
   include "restore-v3/questions" {}
 
   task "confirm" "sure" {
-    message = "${local.salvages_all ? local.salvage_warning : local.loss.message} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
+    message = "${local.loss_warning} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
     typed   = local.sure
   }
 }

@@ -29,6 +29,7 @@ func TestCountLoss(t *testing.T) {
 		"what has no revision":      {at(10, nil), at(10, nil), oldCluster{}, "lose 0 revisions", "users, roles and passwords since the snapshot are lost"},
 		"data of another cluster":   {at(12, nil), at(900, nil), oldCluster{Other: []string{"b"}}, "lose 2 revisions", "no readable WAL on b, c"},
 		"no log at all":             {at(12, noLog), at(12, noLog), oldCluster{}, "lose 2 revisions or more", "WAL on a, b, c"},
+		"an unknown loss":           {at(10, nil), at(10, noLog), oldCluster{}, "lose 0 revisions", "the loss is not known: there is no readable WAL on b, c"},
 		"another history":           {at(10, restored), at(10, restored), oldCluster{}, "lose 0 revisions or more", "from before a restore"},
 		"nothing is left":           {oldData{}, oldData{}, oldCluster{}, "lose what nobody can count", "cannot be determined"},
 		"the cluster serves":        {at(12, nil), at(12, nil), oldCluster{Quorum: true}, "replace the living cluster", "after revision 10"},

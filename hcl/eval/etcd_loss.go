@@ -97,6 +97,9 @@ type loss struct {
 	Answer       string   `cty:"answer"`
 }
 
+// orMore begins each loss.Doubt.
+const orMore = ", or more: "
+
 func countLoss(data map[string]oldData, old oldCluster, members []string, s snapshot) loss {
 	maps.DeleteFunc(data, func(host string, _ oldData) bool { return slices.Contains(old.Other, host) })
 	l := loss{Saved: s.Revision, OtherHistory: len(s.MemberIDs) > 0}
@@ -124,11 +127,11 @@ func countLoss(data map[string]oldData, old oldCluster, members []string, s snap
 	l.Counted = l.Highest > 0 && !l.OtherHistory && len(l.NoLog) < len(members) && separate == nil
 	switch {
 	case separate != nil:
-		l.Doubt = ", or more: " + strings.Join(separate, ", ") + " have each run as a cluster of one, and the snapshot has the keys of at most one of them"
+		l.Doubt = orMore + strings.Join(separate, ", ") + " have each run as a cluster of one, and the snapshot has the keys of at most one of them"
 	case l.OtherHistory:
-		l.Doubt = ", or more: the snapshot is from another cluster, or from before a restore"
+		l.Doubt = orMore + "the snapshot is from another cluster, or from before a restore"
 	case len(l.NoLog) >= world.Quorum(len(members)): // these can have committed writes on their own
-		l.Doubt = ", or more: there is no readable WAL on " + strings.Join(l.NoLog, ", ")
+		l.Doubt = orMore + "there is no readable WAL on " + strings.Join(l.NoLog, ", ")
 	}
 	l.Message, l.Answer = l.describe(old, s)
 	l.Message += " Changes of users, roles and passwords since the snapshot are lost too; revisions do not count them."
@@ -162,6 +165,9 @@ func (l loss) describe(old oldCluster, s snapshot) (message, answer string) {
 		return later + "; how much that is cannot be determined.", "lose what nobody can count"
 	}
 	message = fmt.Sprintf("The highest revision found is %d, but %s ends at %d: %d revisions will be lost%s.", l.Highest, source, s.Revision, l.Revisions, l.Doubt)
+	if l.Revisions == 0 && l.Doubt != "" {
+		message = later + ". No later revision was found, but the loss is not known: " + strings.TrimPrefix(l.Doubt, orMore) + "."
+	}
 	if l.Saved != s.Revision {
 		message += " The other revisions were skipped by an earlier restore, and contain no writes."
 	}

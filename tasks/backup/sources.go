@@ -37,15 +37,21 @@ type sourcesArgs struct {
 	MemberIDs []string `play:"member_ids,nosecret" doc:"For a file, the IDs of the members in it, which show its cluster." default:"none"`
 	IsOwnFile bool     `play:"own_file" doc:"Whether the file is already known to be of the cluster that is replaced." default:"false"`
 
+	Members  map[string]memberData `play:"members" doc:"The data of each host, by its name, from the results of etcd_data_dir. Without a quorum, these members are compared with each other." default:"none"`
+	Salvaged string                `play:"salvaged,nosecret" doc:"The host whose salvaged data is the source." default:"none"`
+
 	Lost []string `play:"lost,nosecret" doc:"The hosts that are lost, for the command that is advised." default:"none"`
 }
 
 type sourcesResults struct {
 	Remarks     []string `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the source lacks."`
 	CrossesLoss bool     `play:"crosses_loss" doc:"Whether the cluster has lost its data since the source, so that their revisions cannot be compared."`
+	Uncounted   []string `play:"uncounted" doc:"The writes of members that a difference of revisions does not count, each with the reason."`
+	IsDiverged  bool     `play:"diverged" doc:"Whether members have different writes at the same revisions, so that the loss cannot be counted."`
 }
 
 type sourcesState struct {
+	uncountedWrites
 	Remarks     []string `json:"remarks,omitempty"`
 	Unread      []string `json:"unread,omitempty"` // why destinations were not compared
 	CrossesLoss bool     `json:"crosses_loss,omitempty"`
@@ -78,6 +84,7 @@ func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (s source
 	}
 	s.Remarks = a.listRemarks(all, members)
 	s.CrossesLoss = crossesLoss(all, a.describeChosen(all, members), members)
+	s.uncountedWrites = a.compareMembers(ctx, l)
 	return s, nil
 }
 
@@ -182,7 +189,10 @@ func (a *Account) DescribeGain(b Backup) (clause string, command []string) {
 }
 
 func reportSources(_ sourcesArgs, s sourcesState) sourcesResults {
-	return sourcesResults{Remarks: append([]string{}, s.Remarks...), CrossesLoss: s.CrossesLoss}
+	return sourcesResults{
+		Remarks: append([]string{}, s.Remarks...), CrossesLoss: s.CrossesLoss,
+		Uncounted: append([]string{}, s.Uncounted...), IsDiverged: s.IsDiverged,
+	}
 }
 
 func planSources(_ engine.Planning, a sourcesArgs, s sourcesState) (engine.Planned, sourcesResults) {

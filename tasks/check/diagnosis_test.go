@@ -455,6 +455,7 @@ func TestDiagnosis(t *testing.T) {
 				d := f.cutPower()
 				damage(d[0])
 				damage(d[1])
+				setProgress(d[2], 8, 1)
 				f.addBreak(sources.Break{})
 			},
 			want: "restore-v3 snapshot=night",

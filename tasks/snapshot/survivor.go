@@ -7,8 +7,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // Survivor chooses the member whose data to continue with.
@@ -17,7 +20,7 @@ func Survivor() *engine.Type {
 		Name: "etcd_survivor", Purpose: engine.RecoversCluster,
 		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the intact databases " +
 			"it takes the one with the highest revision, and in a tie the one that most others agree with. It fails if they belong to different " +
-			"clusters, or differ without a majority. Without databases it takes the undamaged data directory with the longest WAL " +
+			"clusters, differ without a majority, or have diverged according to their WALs. Without databases it takes the undamaged data directory with the longest WAL " +
 			"(highest term, then highest index). Another host is refused unless even_if_behind is set. Data of another " +
 			"cluster than the inventory's id, or than that of the given host, is ignored.",
 		Effect: engine.Read, Where: engine.Controller, Usual: engine.Usual{Seconds: 0.05},
@@ -100,7 +103,7 @@ func checkSurvivor(a survivorArgs) error {
 	return nil
 }
 
-func observeSurvivor(_ context.Context, l engine.Look, a survivorArgs) (s survivorState, err error) {
+func observeSurvivor(ctx context.Context, l engine.Look, a survivorArgs) (s survivorState, err error) {
 	all := a.candidates()
 	chosen := ptr.Or(a.Host, "")
 	dropOthers(all, l.Cluster.ID, chosen)
@@ -116,7 +119,11 @@ func observeSurvivor(_ context.Context, l engine.Look, a survivorArgs) (s surviv
 			return s, fmt.Errorf("%s; restore a backup instead: %s", text, advice.Run("restore-v3", "snapshot=latest"))
 		}
 		chosen = all[best].Host
-		if rival, why := all[best].Rival(all); why != "" {
+		rival, why := all[best].Rival(all)
+		if why == "" && len(a.Databases) > 0 {
+			chosen, rival, why = pickDatabase(ctx, l, all[best], all)
+		}
+		if why != "" {
 			return s, fmt.Errorf("%s. Find out which is right, and name it: --var survivor=%s or --var survivor=%s, with --var even_if_behind=true", why, chosen, rival)
 		}
 	}
@@ -127,6 +134,25 @@ func observeSurvivor(_ context.Context, l engine.Look, a survivorArgs) (s surviv
 		}
 	}
 	return s, s.Verdict.Err()
+}
+
+// pickDatabase returns the host whose database contains the others, or that of usual if the evidence does not decide. If
+// databases have diverged, it also returns a rival, and what only each of the two has.
+func pickDatabase(ctx context.Context, l engine.Look, usual world.Remains, all []world.Remains) (host, rival, why string) {
+	others := lists.Filter(all, func(r world.Remains) bool { return r.Readable && !r.Removed && r.Host != usual.Host })
+	usable := append([]world.Remains{usual}, others...)
+	withWAL := lists.Filter(usable, func(r world.Remains) bool { return r.Index > 0 })
+	// The confirmation of the restore names the WALs that cannot be compared.
+	wals, _ := lineage.ReadWALs(ctx, l, lists.Map(withWAL, func(r world.Remains) string { return r.Host }))
+	candidates := lists.Map(usable, func(r world.Remains) sources.Source { return sources.OfDatabase(r, wals[r.Host]) })
+	i, conflicts := sources.List{}.Pick(candidates)
+	best, c := candidates[i], lists.Find(conflicts, sources.Conflict.IsDiverged)
+	if c == nil {
+		return best.Name, "", ""
+	}
+	other := candidates[c.Index]
+	return best.Name, other.Name, fmt.Sprintf("%[1]s and %[2]s have diverged: only %[1]s has %[3]s, and only %[2]s has %[4]s",
+		best.Name, other.Name, c.OnlyFirst.Describe(best), c.OnlySecond.Describe(other))
 }
 
 func reportSurvivor(_ survivorArgs, s survivorState) survivorResults {

@@ -9,6 +9,11 @@ output "lost_revisions" {
   description = "How many revisions of the readable members are missing in the cluster. Revisions that only lost members had are not counted."
 }
 
+output "not_counted" {
+  value       = local.recovered.not_counted
+  description = "Which writes may be lost besides those in lost_revisions; null if there are none."
+}
+
 output "clients" {
   value       = local.recovered.clients
   description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."

@@ -4,8 +4,17 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.loss.counted && !local.crosses_loss ? local.final_loss.revisions : null
+  value       = local.loss.counted && !local.crosses_loss && !task.other_sources.diverged ? local.final_loss.revisions : null
   description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
+}
+
+output "not_counted" {
+  value = (
+    length(local.uncounted) > 0 ? "The full loss is not known. Not counted: ${join("; ", local.uncounted)}." :
+    !local.loss.counted ? "The loss is not known, because the revisions of the old data could not be compared with those of the snapshot." :
+    null
+  )
+  description = "Which writes may be lost besides those in lost_revisions; null if there are none."
 }
 
 output "clients" {

@@ -5,10 +5,14 @@
 // It compares WALs, because a compaction removes old revisions but no WAL entries. It compares the content of
 // entries as well as their terms, because a majority that was reverted to old data uses the same terms again.
 //
-// Begin reading at Compare.
+// Begin reading at Compare. ReadEnds is for a cluster without a quorum.
 package lineage
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
 
 // Relation is how the history of a member relates to that of its cluster.
 type Relation int
@@ -31,12 +35,7 @@ type Comparison struct {
 }
 
 // Entry identifies an entry of a WAL.
-type Entry struct {
-	Index   uint64 `json:"i"`
-	Term    uint64 `json:"t"`
-	Sum     uint32 `json:"s,omitempty"` // of its content, which has a unique request ID; 0 for the empty entry of a new leader
-	IsWrite bool   `json:"w,omitempty"` // it may change keys, users or roles
-}
+type Entry = sources.Entry
 
 // Excerpt is a part of a member's history.
 type Excerpt struct {

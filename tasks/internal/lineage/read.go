@@ -69,14 +69,7 @@ func isOfLaterTerm(e Entry, c world.Cluster) bool {
 
 // readCommitted returns the committed entries from first to last that a serving voter still has.
 func readCommitted(ctx context.Context, l engine.Look, voter world.Member, first, last uint64) ([]Entry, error) {
-	open := l.AtNow
-	if open == nil {
-		open = l.At
-	}
-	if open == nil || voter.Host == "" {
-		return nil, fmt.Errorf("the inventory has no host for %s", voter.Label())
-	}
-	r, err := open(ctx, voter.Host)
+	r, err := openHost(ctx, l, voter.Host)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,8 @@ const (
 	Unproven                  // whether the data is the cause
 	Elsewhere                 // see Machine.NeedsInspection
 	Older                     // whether the backup or database that has more cannot be used
-	Rival                     // which of two databases with the same revision is right
+	Rival                     // which of the sources that have diverged is right
+	Uncompared                // whether a source that may have writes of its own is better than the proposed one
 	Mistyped                  // whether the inventory is right
 	ServesOthers              // whether members that do not answer here serve other clients
 	DropsV2                   // whether the v2 keys are still needed
@@ -55,7 +56,7 @@ func (v view) doubtAddress(m *Machine) (Doubt, string) {
 		return HostFirst, "the host cannot be read, or cannot run etcd now"
 	case !v.serves && anyHostUnusable:
 		return HostFirst, "the change may end in a recovery, which needs all hosts"
-	case v.rival != nil:
+	case v.databases.IsDiverged():
 		return Rival, "the change may end in a recovery, and two databases conflict"
 	}
 	return Shown, ""
@@ -123,12 +124,18 @@ func (v view) doubtNewCluster(a Action, source *Machine) (Doubt, string) {
 		return Unproven, "enough voters may still have their data for a quorum"
 	case anyHost(func(m *Machine) bool { return m.NeedsInspection }):
 		return Elsewhere, "the right data may be elsewhere on a host, or a new member would not run there"
+	case v.ranking.isChoice(source), a == Force && v.ranking.IsDiverged():
+		return Rival, "the sources have diverged, and each may be the right one"
+	case a != Force && v.ranking.conflictsWith(source) && v.isUsable(v.ranking.Best):
+		return Uncompared, "this source may have writes of its own, but another source is more likely to be complete"
 	case a == Recover && v.isBackupNewer():
 		return Older, "the backup is newer than the best database"
 	case a == Restore && v.hasNewerDatabase(source):
 		return Older, "a member's database is newer than the backup"
-	case (a == Recover || a == Force) && v.rival != nil:
+	case (a == Recover || a == Force) && v.databases.IsDiverged():
 		return Rival, "two databases conflict, and either may be right"
+	case v.ranking.IsDiverged(), a == Restore && v.hasBetterBackup(source):
+		return Older, "another source has all writes of this source"
 	}
 	return v.doubtV2(a, source)
 }

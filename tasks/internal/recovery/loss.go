@@ -1,7 +1,9 @@
 package recovery
 
 import (
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // uncounted is a Step.Loss that cannot be counted.
@@ -26,9 +28,12 @@ func (v view) countLossOfNewCluster(source *Machine) int64 {
 	if v.serves || source.Copy.Revision == 0 || v.has(hasLostWrites) {
 		return uncounted
 	}
+	if !v.hasOneHistory(source) {
+		return uncounted
+	}
 	highest := world.FindReach(v.listDatabases()).Highest
 	for _, m := range v.Machines {
-		if m.Role == Backup && highest > 0 {
+		if m == v.backup && highest > 0 {
 			highest = max(highest, m.Copy.Revision)
 		}
 	}
@@ -37,24 +42,45 @@ func (v view) countLossOfNewCluster(source *Machine) int64 {
 
 func hasLostWrites(m *Machine) bool { return m.HasLostWrites }
 
-// isBackupNewer reports whether a cluster without a quorum loses less with its backup than with its best database.
-func (v view) isBackupNewer() bool {
-	if v.survivor == nil {
+// hasOneHistory reports whether the revisions of all sources count the same writes as those of this source.
+func (v view) hasOneHistory(source *Machine) bool {
+	if v.ranking.Best == nil || v.History.FindLoss(v.ClusterID) != nil {
 		return false
 	}
-	return v.has(hasLostWrites) || v.has(func(m *Machine) bool {
-		if m.Role != Backup {
-			return false
-		}
-		loss := v.countLoss(Restore, m)
-		return loss >= 0 && loss < v.countLoss(Recover, v.survivor)
-	})
+	isOfEndedHistory := v.History.HistoryOf(v.SourceOf(source)) != v.History.HistoryOf(v.SourceOf(v.ranking.Best))
+	return !isOfEndedHistory && len(v.ranking.Conflicts) == 0 && v.countOverruled(source) == 0 && !v.isSplit
 }
+
+// FindSplit is sources.FindSplit for all hosts, including those whose database is damaged.
+func (s State) FindSplit() *sources.Split {
+	var members []sources.Source
+	for _, m := range lists.Filter(s.Machines, isHost) {
+		member := s.SourceOf(m)
+		if !m.Copy.Readable {
+			member.Revision = 0
+		}
+		members = append(members, member)
+	}
+	return sources.FindSplit(members)
+}
+
+// isBackupNewer reports whether a cluster without a quorum loses less with a backup or a salvage than with its best database.
+func (v view) isBackupNewer() bool { return v.survivor != nil && isBackup(v.ranking.Best) }
 
 // hasNewerDatabase reports whether a cluster without a quorum can be recovered from a database newer than the backup.
 func (v view) hasNewerDatabase(backup *Machine) bool {
-	if v.survivor == nil || backup.HasLostWrites {
+	if v.survivor == nil || v.isBackupNewer() {
 		return false
 	}
-	return v.survivor.Copy.Revision > backup.Copy.Revision && v.maySurvive(v.survivor).OK()
+	return !v.compare(backup, v.survivor).Covers() && v.isUsable(v.survivor)
+}
+
+func (v view) hasBetterBackup(than *Machine) bool {
+	best := v.ranking.Best
+	return best != nil && best != than && isBackup(best)
+}
+
+// isUsable reports whether the machine's copy was read, and no safety rule refuses it as a source.
+func (v view) isUsable(m *Machine) bool {
+	return isBackup(m) || (m.Copy.Revision > 0 && v.maySurvive(m).OK())
 }

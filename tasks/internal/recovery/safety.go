@@ -60,7 +60,8 @@ func (v view) maySurvive(m *Machine) world.Verdict {
 	if v.serves {
 		return world.Verdict{}
 	}
-	return world.MaySurvive(m.Member.Host, v.listDatabases(), false)
+	isChosenByPerson := v.databases.isChoice(m)
+	return world.MaySurvive(m.Member.Host, v.listDatabases(), isChosenByPerson)
 }
 
 func refuse(id, text string) world.Verdict {

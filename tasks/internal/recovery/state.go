@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // State is what is known of a cluster.
@@ -18,10 +19,13 @@ type State struct {
 	Cluster  world.Cluster // its Members are taken from Machines
 	Machines []*Machine
 
+	ClusterID string       // whose data the machines have, also if no member answers
+	History   sources.List // for its breaks
+
 	SparesAreGone bool // the inventory has spare hosts, and none of them can get a member
 }
 
-// Machine is a host, a member, or both. The zero value of Host, Process and Data is "not known". The best other source, such
+// Machine is a host, a member, or both. The zero value of Host, Process and Data is "not known". Another source, such
 // as a backup or a salvage, counts as a machine that has nothing but a Copy.
 type Machine struct {
 	Role    Role
@@ -32,6 +36,9 @@ type Machine struct {
 	Address Address
 	Stored  world.Data    // whose data it has
 	Copy    world.Remains // Readable if a new cluster can be made of it; KeysHash is its Host if the keys were not read
+
+	WAL    *sources.WAL    // nil unless a WAL of this cluster was read
+	Source *sources.Source // what a machine with the role Backup stands for
 
 	// Evidence is the host as a recovery playbook sees it, given the lost hosts and other clusters that the step names.
 	// Its zero value proves nothing.

@@ -55,10 +55,13 @@ func (v view) splitBySurvivor(step Step) []Step {
 	if step.Action != Readdress || step.Doubt != Rival {
 		return []Step{step}
 	}
-	other := step
 	step.Survivor = v.survivor
-	other.Survivor = v.rival
-	return []Step{step, other}
+	steps := []Step{step}
+	for _, c := range v.databases.Conflicts {
+		step.Survivor = c.With
+		steps = append(steps, step)
+	}
+	return steps
 }
 
 func (v view) addStep(steps []Step, step Step) []Step {
@@ -66,9 +69,9 @@ func (v view) addStep(steps []Step, step Step) []Step {
 		steps[i].On = append(steps[i].On, step.On...)
 		return steps
 	}
-	if step.Action == Restore && v.isBackupNewer() {
-		lastRecovery := len(steps) - 1
-		return slices.Insert(steps, lastRecovery, step)
+	firstSource := slices.IndexFunc(steps, func(s Step) bool { return s.Action >= Recover })
+	if step.Action == Restore && step.On[0] == v.ranking.Best && firstSource >= 0 {
+		return slices.Insert(steps, firstSource, step)
 	}
 	return append(steps, step)
 }

@@ -15,9 +15,12 @@ type view struct {
 	serves bool // the cluster has a quorum
 
 	// If it has none:
-	voters   Voters
-	survivor *Machine // it has the database with which the least is lost
-	rival    *Machine // see world.Remains.Rival
+	voters    Voters
+	ranking   Ranking  // of all sources
+	databases Ranking  // of the members' databases alone
+	survivor  *Machine // it has the best database
+	backup    *Machine // it is the best of the other sources
+	isSplit   bool     // see FindSplit
 
 	// If it has one:
 	betterLeader *Machine // see world.Cluster.BetterLeader
@@ -54,10 +57,12 @@ func (s State) view() view {
 		return v
 	}
 	v.voters = s.SortVoters()
-	if best := world.BestRemains(s.listDatabases()); best >= 0 {
-		v.survivor = s.Machines[best]
-		v.rival = s.findRival(v.survivor.Copy)
-	}
+	candidates := s.listCandidates()
+	v.ranking = s.rank(candidates)
+	v.databases = s.rank(lists.Filter(candidates, isHost))
+	v.isSplit = s.FindSplit() != nil
+	v.survivor = v.databases.Best
+	v.backup = s.rank(lists.Filter(candidates, isBackup)).Best
 	return v
 }
 
@@ -67,17 +72,6 @@ func (s State) findBetterLeader() *Machine {
 		return nil
 	}
 	return s.Machines[slices.IndexFunc(s.Machines, func(m *Machine) bool { return m.Member.ID == better.ID })]
-}
-
-// findRival leaves it to the playbook if the keys of a database were not read, since these may decide.
-func (s State) findRival(of world.Remains) *Machine {
-	all := s.listDatabases()
-	host, _ := of.Rival(all)
-	hasUnreadKeys := func(r world.Remains) bool { return r.Readable && r.KeysHash == r.Host }
-	if host == "" || slices.ContainsFunc(all, hasUnreadKeys) {
-		return nil
-	}
-	return s.Machines[slices.IndexFunc(all, func(r world.Remains) bool { return r.Host == host })]
 }
 
 // listDatabases returns the Copy of each machine, and none of a backup.

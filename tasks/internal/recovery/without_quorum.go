@@ -79,7 +79,7 @@ func (v view) recoverQuorum(m *Machine) choice {
 	switch {
 	case m == v.survivor:
 		return yes("no voter serves, and this database loses the fewest writes")
-	case m == v.rival:
+	case v.databases.isChoice(m), isHost(m) && v.ranking.isChoice(m):
 		return yes("no voter serves, and this database conflicts with the best one, so either may be right")
 	case !m.Copy.Readable:
 		return no("the host has no readable database of this cluster")
@@ -95,6 +95,9 @@ func (v view) restoreQuorum(m *Machine) choice {
 	}
 	if m.Role != Backup {
 		return no("a host is not a backup")
+	}
+	if m != v.backup && m != v.ranking.Best && !v.ranking.conflictsWith(m) {
+		return no("another source has all writes of this backup or salvage")
 	}
 	return yes("no voter serves, and there is a backup or a complete salvage")
 }

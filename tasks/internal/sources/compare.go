@@ -92,7 +92,17 @@ func Compare(a, b Source, e Evidence) Comparison {
 	if c, isDecided := compareWALs(a, b); isDecided {
 		return c
 	}
+	if e.History.mayBeAcrossLoss(a, b) || e.History.mayBeAcrossLoss(b, a) {
+		return unknown("the cluster went back to older data, and a member's files may be from before or after that")
+	}
 	return compareRevisions(a, b)
+}
+
+// mayBeAcrossLoss reports whether the files of a member may be from another side of an open loss than a stored source.
+// Files count as the present history, but the member may have been down, or its old data may have come back.
+func (l List) mayBeAcrossLoss(files, stored Source) bool {
+	bothHaveWrites := min(files.Revision, stored.Revision) > emptyRevision
+	return files.Applied > 0 && stored.isStored() && bothHaveWrites && l.FindLoss(files.ClusterID) != nil
 }
 
 func compareKeys(d KeyDifference) Comparison {
@@ -145,6 +155,8 @@ func compareRevisions(a, b Source) Comparison {
 		return order(a.Revision, b.Revision)
 	case hasIndexes && a.Revision-b.Revision > entries: // an entry raises the revision by one at most
 		return unknown("the same raft entries have led to different revisions")
+	case hasGoneBack(b, a):
+		return unknown("the member went back to older data after the backup was taken from it")
 	case b.Kind == Backup && a.isStored() && b.End.After(a.End):
 		return unknown("the later backup has the lower revision")
 	}

@@ -153,3 +153,34 @@ func compareBrokenTerms(a, b Source) Comparison {
 		OnlyFirst: Writes{Requests: 1, FromIndex: a.WAL.LastWrite}, OnlySecond: Writes{Requests: 1, FromIndex: b.WAL.LastWrite},
 	}
 }
+
+// WithWholeWAL returns the source as it would be after a replay of its WAL, whose revision is not known. It must have a WAL.
+func (s Source) WithWholeWAL() Source {
+	s.Revision, s.KeysHash, s.LacksRevisions = 0, "", false
+	s.Applied = max(s.Applied, s.WAL.Index, s.WAL.LastWrite)
+	return s
+}
+
+// CountOverruled returns how many revisions of a salvage may come from uncommitted entries that a later raft term in
+// another WAL has overruled. The WAL may be nil.
+func (s Source) CountOverruled(by *WAL) int64 {
+	if s.WAL == nil || by == nil {
+		return 0
+	}
+	last := s.findLastWrite()
+	fork := FindFork(s.WAL.Entries, by.Entries)
+	isKept := haveEntry(s.WAL, by, last) && (fork == 0 || fork > last)
+	if isKept || !isOverruled(s.WAL, by, last) {
+		return 0
+	}
+	return int64(last - s.WAL.Commit)
+}
+
+// hasGoneBack reports whether a member's data ends before a backup that was taken from the same member.
+func hasGoneBack(member, backup Source) bool {
+	if member.WAL == nil || !backup.isStored() || backup.MemberID == "" || backup.MemberID != member.MemberID {
+		return false
+	}
+	pending := max(int64(member.WAL.LastWrite)-int64(member.Applied), 0)
+	return member.Revision+pending < backup.Revision
+}

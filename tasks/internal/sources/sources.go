@@ -1,6 +1,6 @@
 // Package sources is the one account of where a cluster's data is, as plain data: which history each source belongs
 // to, how far it reaches, and what it lacks. Whoever chooses a source or counts a loss asks a List. The package must not
-// know how sources are found or read. Begin reading at List.Choose.
+// know how sources are found or read. Begin reading at Compare, then List.Pick and List.Choose.
 package sources
 
 import (
@@ -114,11 +114,17 @@ func (l List) FindEnd() *Source {
 	}
 	end := newest
 	for _, s := range l.Within(l.HistoryOf(newest)).Sources {
-		if s.Revision > end.Revision && !s.End.Before(newest.End) {
+		if !s.End.Before(newest.End) && continues(s, end) {
 			end = s
 		}
 	}
 	return &end
+}
+
+// continues reports whether a source contains another source of its history, apart from revisions that both have lost.
+func continues(s, other Source) bool {
+	s.LacksRevisions, other.LacksRevisions = false, false
+	return Compare(s, other, Evidence{}).Relation == Contains
 }
 
 func (l List) preferSound() List {

@@ -13,7 +13,7 @@ import (
 // classify puts the facts into the terms of package recovery. The hosts come in the order of the inventory.
 func (j *judge) classify() recovery.State {
 	_, hasSpare := j.findSpare()
-	s := recovery.State{Cluster: j.Cluster, SparesAreGone: len(j.Spares) > 0 && !hasSpare}
+	s := recovery.State{Cluster: j.Cluster, ClusterID: j.ID, History: j.Sources, SparesAreGone: len(j.Spares) > 0 && !hasSpare}
 	for _, h := range j.InventoryHosts {
 		if m := j.memberOn(h.Name); m != nil {
 			s.Machines = append(s.Machines, j.classifyMember(*m))
@@ -26,13 +26,7 @@ func (j *judge) classify() recovery.State {
 			s.Machines = append(s.Machines, j.classifyMember(m))
 		}
 	}
-	if source := j.findSource(); source != nil {
-		machine := &recovery.Machine{Role: recovery.Backup, Host: recovery.Absent, Copy: world.Remains{Readable: true}, HasLostWrites: j.hasLostWrites()}
-		if source.ClusterID == j.ID { // else its revision is of another history
-			machine.Copy.Revision = source.Revision
-		}
-		s.Machines = append(s.Machines, machine)
-	}
+	s.Machines = append(s.Machines, j.classifySources()...)
 	for _, m := range s.Machines {
 		if m.Host == recovery.Held && j.isObsolete(j.findHolder(j.Host(m.Member.Host)), s) {
 			m.Host = recovery.Usable
@@ -58,6 +52,9 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 	m.Fails = h.Failure != "" || h.Loops || h.Journal.Result != ""
 	m.Diverged = j.HasQuorum() && member.Health != world.Healthy && j.findDivergence(h) != NotDiverged
 	m.Copy = j.classifyCopy(h)
+	if !h.NoData && j.isOwnData(h) {
+		m.WAL = h.WAL()
+	}
 	m.V2 = j.classifyV2(h)
 	if h.NoData {
 		m.Stored.Known = true

@@ -91,6 +91,7 @@ const (
 	StartAndAddHosts // Members
 	RecoverWithManager
 	ChooseV2OrV3
+	ChooseSource
 	RecoverFromBestData
 	ProveQuorumLost
 	BootstrapOrRestore

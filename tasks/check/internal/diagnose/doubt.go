@@ -128,7 +128,7 @@ func (j *judge) findVersionOfNewestCopy(s recovery.State) (stored string) {
 			continue
 		}
 		if m.Role == recovery.Backup {
-			stored, revision = j.findSource().Version, m.Copy.Revision
+			stored, revision = m.Source.Version, m.Copy.Revision
 		} else if o := j.Host(m.Member.Host).Outline(); o != nil {
 			stored, revision = o.Version, m.Copy.Revision
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/compaction"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // Finding is one problem, and what helps.
@@ -27,6 +28,9 @@ type Finding struct {
 	Delay      time.Duration // roughly what a cause of slowness adds to a write; it orders those findings
 
 	NotRead []facts.NotRead // set if no data was found to recover from
+
+	Conflicts []SourceConflict // in an outage
+	Split     *sources.Split   // in an outage, unless the sources have diverged
 
 	Uncompacted compaction.Settings // set if a full database may lack auto-compaction
 

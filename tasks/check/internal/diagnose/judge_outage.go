@@ -46,6 +46,9 @@ func (j *judge) judgeOutage() {
 	if begins(recovery.Start) {
 		j.adviseBlamed(f, hostsOn(v.Starts)...)
 	}
+	if slices.ContainsFunc(steps, func(s recovery.Step) bool { return s.Action.MakesCluster() }) {
+		j.noteConflicts(f)
+	}
 	j.offerSteps(f, steps)
 	j.noteRejections(f, j.state.Machines...)
 }
@@ -191,6 +194,8 @@ func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 		f.advise(RecoverWithManager)
 	case len(steps) > 0 && j.CountV2Keys() > 0 && !slices.ContainsFunc(steps, isUndoubted):
 		f.advise(ChooseV2OrV3).require(NeedData)
+	case len(steps) > 0 && j.state.Rank().IsDiverged():
+		f.advise(ChooseSource).require(NeedData)
 	case len(steps) > 0:
 		f.advise(RecoverFromBestData)
 	case j.allHosts(func(h *facts.Host) bool { return h.NoData }):

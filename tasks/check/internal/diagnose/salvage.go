@@ -1,23 +1,23 @@
 package diagnose
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
-// listSalvageable returns the hosts whose WAL may have writes that no usable database has, the longest WAL first. It
+// listSalvageable returns the hosts whose WAL may have writes that no usable database has, the most complete WAL first. It
 // returns none while a quorum may still have its data.
 func (j *judge) listSalvageable() []string {
 	if j.HasQuorum() || !j.state.SortVoters().AreTooFew() {
 		return nil
 	}
 	hosts := j.hostsThat(func(h *facts.Host) bool { return j.hasWALWithoutDatabase(h) && !j.isCoveredByDatabase(h) })
-	slices.SortStableFunc(hosts, func(a, b string) int { return cmp.Compare(j.Host(b).Data.LastWrite, j.Host(a).Data.LastWrite) })
-	return hosts
+	foreseen := lists.Map(hosts, func(host string) sources.Source { return j.Host(host).ForeseeSalvage() })
+	return lists.Map(sources.List{}.Sort(foreseen), func(s sources.Source) string { return s.Name })
 }
 
 // hasWALWithoutDatabase reports whether a host has a WAL of this cluster, and no database that etcd could continue with it.
@@ -36,11 +36,12 @@ func (j *judge) hasWALWithoutDatabase(h *facts.Host) bool {
 // its WAL, so that its recovery stays the remedy, with the usual confirmation.
 func (j *judge) isCoveredByDatabase(h *facts.Host) bool {
 	return slices.ContainsFunc(j.state.Machines, func(m *recovery.Machine) bool {
-		reach := m.Copy.Applied
-		if m.Data == recovery.Own || m.Data == recovery.Behind {
-			reach = max(reach, m.Copy.LastWrite)
+		database := sources.OfDatabase(m.Copy, m.WAL)
+		isIntact := m.Data == recovery.Own || m.Data == recovery.Behind
+		if isIntact && m.WAL != nil {
+			database = database.WithWholeWAL()
 		}
-		return m.Role != recovery.Backup && m.Copy.Readable && reach >= h.Data.LastWrite
+		return m.Role != recovery.Backup && m.Copy.Readable && sources.Compare(database, h.ForeseeSalvage(), sources.Evidence{}).Covers()
 	})
 }
 

@@ -40,6 +40,7 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		r.Waits = s.Refusal.ID != ""
 		r.Refusal = s.Refusal
 		r.LostRevisions = max(s.Loss, 0)
+		r.IsLossUncounted = s.Loss < 0
 		emptied := j.hostsThat(lacksWAL)
 		if s.Action.MakesCluster() && len(f.Remedies) == 0 && len(emptied) > 1 {
 			r.Emptied = emptied
@@ -84,6 +85,8 @@ func findCondition(s recovery.Step) Condition {
 		return IfNewerDataIsUnusable
 	case recovery.Rival:
 		return IfRivalHasWrongData
+	case recovery.Uncompared:
+		return IfSourceHasNeededWrites
 	case recovery.DropsV2:
 		return IfV2KeysAreUnneeded
 	case recovery.DropsV3:

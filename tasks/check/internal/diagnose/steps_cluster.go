@@ -17,7 +17,7 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	if lost := append(j.listLost(), j.listLaterJoins(s)...); len(lost) > 0 {
 		vars = append(vars, "lost="+listHosts(lost))
 	}
-	source := j.findSource()
+	source := s.On[0].Source
 	switch {
 	case s.Action == recovery.Force:
 		return j.forceNewCluster(s.On[0], vars)
@@ -74,6 +74,9 @@ func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 	hasRival := len(j.steps.Select(nil, recovery.Recover)) > 1
 	if s.Action == recovery.Recover && (len(foreign) > 0 || hasRival) {
 		vars = append(vars, "survivor="+s.On[0].Member.Host)
+	}
+	if s.Action == recovery.Recover && hasRival && j.state.IsBehind(s.On[0]) {
+		vars = append(vars, "even_if_behind=true")
 	}
 	return vars
 }

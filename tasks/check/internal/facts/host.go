@@ -107,6 +107,7 @@ type Host struct {
 	Evidence
 	V2            V2
 	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
+	WALEntries    []lineage.Entry    `json:",omitempty"` // the last ones; read only without a quorum
 	Trial         datatrial.Result   // see NeedsTrial
 	Salvage       *Salvage           `json:",omitempty"` // nil if none was tried
 	Journal       Journal

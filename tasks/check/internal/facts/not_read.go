@@ -23,7 +23,7 @@ const (
 	WholeHost     Subject = "host"           // all of Host
 	HostProbes    Subject = "probes"         // the binary, the settings and the disks
 	MemberData    Subject = "data"           // Host.Data
-	MemberHistory Subject = "history"        // Host.Lineage and Host.Forked
+	MemberHistory Subject = "history"        // Host.Lineage, Host.Forked and Host.WALEntries
 	LeaderWAL     Subject = "leader-wal"     // Host.WALLacksWrites
 	OtherWALs     Subject = "other-wals"     // Host.OtherWALs and Host.UnusedData
 	SalvagedData  Subject = "salvage"        // Host.Salvage

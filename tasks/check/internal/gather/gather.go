@@ -147,6 +147,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 		}
 	}
 	g.examineHosts(ctx, focus)
+	g.readWALEnds(ctx)
 	g.examineUnconfigured(ctx)
 	g.readFailedRestarts(ctx)
 	hideSetupValues(f.Hosts)

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/salvage"
 )
 
-// TrySalvages salvages the data of these hosts, the longest WAL first, and adds the complete results to the sources. Only
+// TrySalvages salvages the data of these hosts, in their order, and adds the complete results to the sources. Only
 // that shows how far damaged data reaches. The snapshots are not kept, since a plan has to make its own.
 func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
 	limit := g.options.TrialTime
@@ -25,11 +25,13 @@ func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
 	defer g.watchReaders(ctx)()
 	f := &g.Facts
 	var best, others []sources.Source // with an intact base, and with a damaged one
-	var covered uint64                // the last write that no other host's salvage would be preferred for
+	var exhausted []sources.Source    // the WALs of which a salvage in best has all entries
 	for _, name := range hosts {
 		h := f.Host(name)
 		h.Salvage = &facts.Salvage{}
-		if covered > 0 && h.Data.LastWrite <= covered {
+		foreseen := h.ForeseeSalvage()
+		covers := func(s sources.Source) bool { return sources.Compare(s, foreseen, sources.Evidence{}).Covers() }
+		if slices.ContainsFunc(exhausted, covers) {
 			continue
 		}
 		r, err := g.salvage(ctx, h)
@@ -39,10 +41,12 @@ func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
 		case !r.Complete:
 			h.Salvage.IsPartial = true
 		case r.BaseKind == "database" && len(f.Sources.Sources) > 0: // another host's WAL may reach back to a backup
-			others = append(others, describeSalvage(name, r, f.Now))
+			others = append(others, describeSalvage(h, r, f.Now))
 		default:
-			best = append(best, describeSalvage(name, r, f.Now))
-			covered = h.Data.LastWrite
+			best = append(best, describeSalvage(h, r, f.Now))
+			if r.Revision == r.HighestRevision {
+				exhausted = append(exhausted, foreseen)
+			}
 		}
 	}
 	f.Sources.Sources = slices.Concat(f.Sources.Sources, best, others)
@@ -64,9 +68,14 @@ func (g *Reading) salvage(ctx context.Context, h *facts.Host) (r salvage.Report,
 	return salvage.Run(ctx, g.look, salvage.Options{Host: h.Name, Dir: h.DataDir, To: filepath.Join(dir, "salvaged.db")})
 }
 
-func describeSalvage(host string, r salvage.Report, now time.Time) sources.Source {
-	return sources.Source{
+func describeSalvage(h *facts.Host, r salvage.Report, now time.Time) sources.Source {
+	host := h.Name
+	s := sources.Source{
 		Kind: sources.Salvage, Name: host, Title: "the salvaged data of " + host, ClusterID: r.ClusterID, MemberID: r.MemberID,
 		Begin: now, End: now, Revision: r.Revision, Playbook: "restore-v3", Vars: []string{"salvage=" + host},
 	}
+	if r.Revision == r.HighestRevision { // else the snapshot ends before r.Index
+		s.Applied, s.WAL = r.Index, h.WAL()
+	}
+	return s
 }

@@ -84,14 +84,14 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 		return "The data on " + r.Host + " is set aside."
 	case diagnose.LosesWritesSinceBackup:
 		return fmt.Sprintf("You lose all writes that are not in %s, which has revision %d.", r.Source.Title, r.Source.Revision) +
-			when(r.Source.LacksRevisions, " That backup lacks revisions, so older keys are probably missing too.") + typed
+			when(r.Source.LacksRevisions, " That backup lacks revisions, so older keys are probably missing too.") + w.describeUncounted(r) + typed
 	case diagnose.LosesWritesSinceRollback:
 		revision, _ := w.Progress()
 		loss := cmp.Or(w.Sources.FindLoss(w.ID), &sources.Break{Revision: revision, FoundRevision: revision})
 		return "The cluster is unavailable during the restore, and everything written since the data loss is discarded: " + loss.DescribeWrites(revision) + "." + typed
 	case diagnose.LosesWritesBeyondDatabase:
 		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) + "." +
-			w.describeWritesInWAL(r) + typed
+			w.describeWritesInWAL(r) + w.describeUncounted(r) + typed
 	case diagnose.LosesWritesBeyondWAL:
 		return "The v2 keys and v3 keys on " + r.Host + " are kept. You lose all writes that this member lacks" +
 			when(r.LostRevisions > 0, ": up to "+prose.Count(int(r.LostRevisions), "v3 revision")) + "." + typed
@@ -133,7 +133,9 @@ func (w Writer) describeCondition(r diagnose.Remedy) (condition, rest string) {
 	case diagnose.IfVoterHasRightData:
 		return "Only if the data on " + r.Host + " is right", ": all members get that data. " + cost
 	case diagnose.IfRivalHasWrongData:
-		return "Only if " + r.Host + " has the right data", ": another database has different values at the same revision. " + cost
+		return "Only if " + nameSourceOf(r) + " has the right data", ": the writes that only another source has are given up. " + cost
+	case diagnose.IfSourceHasNeededWrites:
+		return "Only if " + nameSourceOf(r) + " has writes that you need more than those of the proposed source", ". " + cost
 	case diagnose.IfWritesAreUnneeded:
 		return "Only if you do not need the writes that a host has and the cluster lacks", ". " + cost
 	case diagnose.IfHostsAreLost:

@@ -50,7 +50,7 @@ func (w Writer) salvageCommand() string {
 
 // listSalvageFirst returns the command that comes before a recovery, which may lose what a salvage would keep.
 func (w Writer) listSalvageFirst(f *diagnose.Finding) []string {
-	recovers := f.Cure.Kind == diagnose.RecoverFromBestData || f.Cure.Kind == diagnose.RestoreFromElsewhere
+	recovers := f.Cure.Kind == diagnose.RecoverFromBestData || f.Cure.Kind == diagnose.ChooseSource || f.Cure.Kind == diagnose.RestoreFromElsewhere
 	if !recovers || len(w.ListUntriedSalvages()) == 0 {
 		return nil
 	}

@@ -1,0 +1,36 @@
+package backup
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
+
+func TestUncountedWrites(t *testing.T) {
+	// member has one write of each of these terms.
+	member := func(host string, commit uint64, terms ...uint64) sources.Source {
+		x := lineage.Excerpt{Commit: commit}
+		for i, term := range terms {
+			x.Entries = append(x.Entries, sources.Entry{Index: uint64(i + 1), Term: term, Sum: 1, IsWrite: true})
+		}
+		return sources.Source{Kind: sources.Members, Name: host, Revision: int64(commit + 1), Applied: commit, WAL: x.WAL()}
+	}
+	for name, c := range map[string]struct {
+		other          sources.Source
+		salvaged, want string
+	}{
+		"a member lags":             {other: member("b", 1, 2)},
+		"overruled entries":         {other: member("b", 1, 2, 2, 2, 2)},
+		"the later term is kept":    {other: member("b", 1, 2, 2, 2, 2), salvaged: "a"},
+		"the overruled one is kept": {other: member("b", 1, 2, 2, 2, 2), salvaged: "b", want: "writes of raft term 3 on a"},
+		"both have committed":       {other: member("b", 4, 2, 2, 2, 2), want: "only a or only b"},
+	} {
+		u := findUncounted([]sources.Source{member("a", 3, 2, 3, 3), c.other}, c.salvaged)
+		got := strings.Join(u.Uncounted, "; ")
+		if u.IsDiverged != (c.want != "") || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %+v, want %q", name, u, c.want)
+		}
+	}
+}
