@@ -291,7 +291,7 @@ func TestDiagnosis(t *testing.T) {
 			want: "recover-quorum-v3",
 		},
 		"two have elected a leader on old data": {change: func(f *fixture) { f.electOnOldData(2) }, want: "recover-quorum-v3"},
-		"two have accepted writes on old data":  {change: func(f *fixture) { f.electOnOldData(3) }, want: "start-member hosts=a,b"},
+		"two have accepted writes on old data":  {change: func(f *fixture) { f.electOnOldData(3) }, want: "data"},
 		"of two voters, one has lost writes, and the third was removed": {
 			change: func(f *fixture) {
 				f.fail(2)

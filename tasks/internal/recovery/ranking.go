@@ -112,6 +112,14 @@ func (s State) compare(a, b *Machine) sources.Comparison {
 	return sources.Compare(s.SourceOf(a), s.SourceOf(b), sources.Evidence{History: s.History})
 }
 
+// areForked reports whether the WALs prove that the databases of two machines have diverged.
+func (s State) areForked(machines []*Machine) bool {
+	withWAL := lists.Filter(machines, func(m *Machine) bool { return m.WAL != nil && m.Copy.Readable })
+	return slices.ContainsFunc(s.rank(withWAL).Conflicts, func(c Conflict) bool {
+		return c.Relation == sources.Diverged && c.OnlyFirst.Requests > 0
+	})
+}
+
 // IsBehind reports whether safety rule Q13 allows a recovery from the machine's database only with consent.
 func (s State) IsBehind(m *Machine) bool {
 	return !world.MaySurvive(m.Member.Host, s.listDatabases(), false).OK()

@@ -15,6 +15,9 @@ type Voters struct {
 	Stopped       []*Machine // they can be started
 	Starts        []*Machine // those of Stopped that may be started
 	Blocked       []*Machine // they may have their data, but something else has to be done first
+
+	// AreForked says that two of Able have each committed writes that the other lacks. An election would choose between them.
+	AreForked bool
 }
 
 // Able returns the voters that would run after a start.
@@ -30,10 +33,12 @@ func (v Voters) Scattered() []*Machine {
 }
 
 // Suffice reports whether a start can give a quorum.
-func (v Voters) Suffice() bool { return len(v.Running)+len(v.Starts) >= v.Quorum }
+func (v Voters) Suffice() bool { return !v.AreForked && len(v.Running)+len(v.Starts) >= v.Quorum }
 
-// AreTooFew reports whether it is shown that no quorum can come back. What is not known counts as able.
-func (v Voters) AreTooFew() bool { return len(v.Running)+len(v.Starts)+len(v.Blocked) < v.Quorum }
+// AreTooFew reports whether it is shown that no quorum can come back with all writes. What is not known counts as able.
+func (v Voters) AreTooFew() bool {
+	return v.AreForked || len(v.Running)+len(v.Starts)+len(v.Blocked) < v.Quorum
+}
 
 // SortVoters is for a cluster without a quorum. It says whether a quorum can come back; whether one may exist now is up
 // to package quorum.
@@ -60,6 +65,7 @@ func (s State) SortVoters() (v Voters) {
 		}
 	}
 	v.Starts = v.listSafeStarts()
+	v.AreForked = s.areForked(v.Able())
 	return v
 }
 

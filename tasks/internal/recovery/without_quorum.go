@@ -107,6 +107,8 @@ func (v view) whyNoElection() string {
 	switch {
 	case v.needsRun():
 		return "an unfinished run has to be resumed first"
+	case v.voters.AreForked:
+		return "the voters have diverged, so a leader could overwrite committed writes"
 	case !v.voters.Suffice():
 		return "too few voters run or can be started for a quorum"
 	}

@@ -66,7 +66,7 @@ var cures = map[diagnose.CureKind]string{
 	diagnose.ChooseDataThenMove:   "The members have different values at the same revision. Decide which host has the right data, and name it when you change the addresses.",
 	diagnose.AbortOutdatedRun:     "An unfinished run keeps etcd from starting. Abort that run: it cannot be resumed, because the members have changed since.",
 	diagnose.ChooseV2OrV3:         "Too few members have their data for a quorum, and the cluster has v2 keys, which no snapshot or backup has. Compare what each command loses, and run one of them.",
-	diagnose.ChooseSource:         "Too few members have their data for a quorum, and no source has all writes. Decide which writes to keep, and run the command for that source.",
+	diagnose.ChooseSource:         "No source has all writes, and starting the members does not bring them together. Decide which writes to keep, and run the command for that source.",
 	diagnose.RecoverFromBestData:  "Too few members have their data for a quorum, so starting them does not help. Rebuild the cluster from the most complete data that is left.",
 	diagnose.BootstrapOrRestore:   "If the cluster is new, bootstrap it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet.",
 	diagnose.RestoreFromElsewhere: "No member has an intact database, and no backup was found through the inventory. Restore a snapshot from elsewhere. The plan changes nothing yet.",
