@@ -122,6 +122,7 @@ var layers = []layer{
 	{path: "tasks/internal/datamove", ours: append([]string{"tasks/configure", "tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/internal/keys", ours: append([]string{"engine/journal", "tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/internal/snapstream", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync", "golang.org/x/text"}, taskLibraries...)},
+	{path: "tasks/internal/keydiff", ours: []string{"engine/world", "tasks/internal", "tasks/internal/keyset"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/internal/recorder", ours: append([]string{"engine/journal", "tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
@@ -212,7 +213,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/binding", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/binding", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keydiff", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/prometheus/",

@@ -82,6 +82,7 @@ func judge(f facts.Facts) Report {
 	w := wording.New(d)
 	return Report{
 		Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
+		LeftOut: w.DescribeLeftOut(), mayCompareKeys: slices.ContainsFunc(f.KeyComparisons, func(c facts.KeyComparison) bool { return c.TimedOut }),
 		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
 		TimedOut: lists.Map(d.ListWorthRepeating(), func(n facts.NotRead) SlowReading {
 			return SlowReading{What: wording.NameReading(n), Advances: f.IsAdvancing(n)}

@@ -16,6 +16,7 @@ import (
 type Report struct {
 	Level    Level  // of the worst finding
 	Verdict  string // one line: "etcd is healthy: 3 of 3 members serve, 1 may fail."
+	LeftOut  string // one line about the comparisons of data that were not made; "" if there are none
 	Findings []Finding
 	Cluster  world.Cluster
 	Members  []MemberFacts // in the order of Cluster.Members
@@ -28,7 +29,8 @@ type Report struct {
 	// Options.Repetition gives them more time.
 	TimedOut []SlowReading
 
-	maySalvage bool
+	mayCompareKeys bool
+	maySalvage     bool
 }
 
 // SlowReading is a reading that has run out of time.
@@ -40,7 +42,7 @@ type SlowReading struct {
 // HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of a member.
 func (r Report) HasUnfinishedTrial() bool {
 	isUnfinished := func(h HostFacts) bool { return h.all != nil && h.all.Trial.Outcome == datatrial.Unfinished }
-	return r.maySalvage || slices.ContainsFunc(r.Hosts, isUnfinished)
+	return r.maySalvage || r.mayCompareKeys || slices.ContainsFunc(r.Hosts, isUnfinished)
 }
 
 // TrialTime returns an Options.TrialTime in which a slow disk reads, copies and opens the largest database that was seen.

@@ -32,7 +32,7 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 		if err != nil {
 			return err
 		}
-		h, err := acc.CompareHashes(ctx, staying)
+		h, err := acc.RecallHashes(ctx, staying)
 		if errors.Is(err, context.Canceled) {
 			return err
 		}
@@ -41,7 +41,7 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 				"The cause: %s. The new member copies the leader's data, which is not known to equal that of the others. To compare it first, run %s.",
 				why, advice.Inline("check", "--hash")))
 		}
-		return judgeSource(h, staying).Err()
+		return judgeSource(h.KeepComparable(), staying).Err()
 	})
 }
 
@@ -61,7 +61,7 @@ func whyNotCompared(h *access.Hashes, err error, c world.Cluster) string {
 // judgeSource is Q21 by the hashes of the voters in c: the leader has the data that most of them have.
 func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
 	answered := access.Hashes{By: h.By}
-	if len(h.By) < 2 || answered.AllEqual() || !h.IsComparable() {
+	if len(h.By) < 2 || answered.AllEqual() {
 		return world.Verdict{}
 	}
 	odd := answered.Outliers()
@@ -69,8 +69,7 @@ func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
 		ID: "Q21",
 		Text: fmt.Sprintf("%s have different data (HashKV at revision %d), and the new member could get the wrong data",
 			strings.Join(access.MemberLabels(c, h.ListAnswered()), " and "), h.Revision),
-		Help: "stop the clients that write, and find out which member has the right data. " +
-			"Take a snapshot of that member (" + advice.Run("snapshot-v3", "node=HOST") + "), and restore the snapshot (restore-v3)",
+		Help: advice.Inline("check", "--hash") + " compares all members, shows the keys that differ, and prints the commands that help",
 	}
 	if odd == nil {
 		return world.Verdict{Checks: []world.Check{q}}

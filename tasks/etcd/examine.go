@@ -232,15 +232,23 @@ func (f *MemberFacts) readMetrics(m metrics, clock clocks) {
 	}
 }
 
+// CompareData compares HashKV of the voters of an examined cluster, however large it is. The plans of the same command
+// use that comparison too. The result is nil if the credentials cannot be read, or if ctx is cancelled.
+func CompareData(ctx context.Context, l engine.Look, c world.Cluster) *Comparison {
+	a, err := access.New(l, Reach{Endpoints: lists.FlatMap(c.Members, access.URLsOf)})
+	if err != nil {
+		return nil // Examine has reported it
+	}
+	return compareDataInTime(ctx, a, c)
+}
+
 // compareData compares HashKV of the voters. It is nil if that was interrupted.
 func compareData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
-	h, err := a.CompareHashes(ctx, c)
+	h, err := a.ShareHashes(ctx, c)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
-	if !h.IsComparable() { // compactions came between all tries
-		return &Comparison{Revision: h.Revision, Equal: true, Missing: append(h.Missing, h.ListAnswered()...)}
-	}
+	h = h.KeepComparable() // compactions may have come between all tries
 	answered := access.Hashes{By: h.By}
 	found := &Comparison{Revision: h.Revision, Equal: len(h.By) == 0 || answered.AllEqual(), Different: h.Outliers(), Missing: h.Missing}
 	if errors.Is(err, conn.ErrNotPermitted) {
@@ -268,16 +276,17 @@ const (
 )
 
 // compareLittleData is compareData where that costs next to nothing. Nobody has asked for it, so the
-// result is nil unless it is a difference.
+// result is nil unless it is a difference, or includes all voters that serve.
 func compareLittleData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
 	if c.Budget().Healthy < 2 || slices.ContainsFunc(c.Members, func(m world.Member) bool { return m.InUse > littleData }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, littleTimeout)
 	defer cancel()
-	if found := compareData(ctx, a, c); found != nil && !found.Equal {
-		found.Missing = nil
-		return found
+	found := compareData(ctx, a, c)
+	serves := func(id string) bool { return c.Member(id).Health == world.Healthy }
+	if found != nil && found.Equal && slices.ContainsFunc(found.Missing, serves) {
+		return nil
 	}
-	return nil
+	return found
 }

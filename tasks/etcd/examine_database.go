@@ -40,8 +40,8 @@ const (
 	snapshotRate = 12 << 20
 )
 
-// examineDatabase reads the leader's database, if that is wanted or small. The result is zero otherwise. It uses at most
-// a third of the time that ctx has left.
+// examineDatabase reads the leader's database, if that is wanted or small. The result is zero otherwise, and if a
+// reading fails that nobody has asked for. It uses at most a third of the time that ctx has left.
 func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool) DatabaseFacts {
 	leader := c.Member(c.Leader)
 	if leader == nil || leader.Health != world.Healthy || leader.Endpoint == "" {
@@ -65,6 +65,8 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 		facts.Damage = damage.Reason
 	} else if err != nil && isWanted {
 		facts.Unread = err.Error()
+	} else if err != nil && facts.Missing.Count == 0 {
+		return DatabaseFacts{}
 	}
 	return facts
 }

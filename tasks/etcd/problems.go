@@ -62,6 +62,7 @@ func findProblems(s healthState) []problem {
 		}
 	}
 	if s.Hashes != nil && !s.Hashes.AllEqual() {
+		s.Hashes = s.Hashes.KeepComparable()
 		for _, id := range s.Hashes.Missing {
 			if m := c.Member(id); m != nil && m.Health == world.Healthy {
 				all = append(all, problem{about: c.UniqueLabel(*m), what: "returned no hash of its data to compare (HashKV)"})

@@ -33,6 +33,7 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		Observe:  connect.Observe(newRemovalAccess, observeList[RemoveArgs]),
 		Plan:     planRemove,
 		Precheck: access.PrecheckRoot[RemoveArgs],
+		Loses:    findLossOfRemoval,
 		Guard:    guardRemove,
 		Apply:    connect.Apply(newRemovalAccess, applyRemove),
 		Longer:   etcdunit.Longer,

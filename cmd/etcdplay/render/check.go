@@ -27,6 +27,9 @@ func (p Paint) Check(r check.Report, width int) string {
 	for line := range strings.SplitSeq(verdict, "\n") {
 		b.WriteString(p.bold(p.colourByLevel(r.Level, line)) + "\n")
 	}
+	if r.LeftOut != "" {
+		b.WriteString(p.faint(wrapToScreen(r.LeftOut, width, 0)) + "\n")
+	}
 	notes := 0
 	for _, f := range r.Findings {
 		isAlwaysShown := f.Code == "run-open" // its work is half done, however well the cluster serves

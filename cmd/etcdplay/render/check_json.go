@@ -18,7 +18,8 @@ type VerdictRecord struct {
 	Quorum   *BudgetRecord  `json:"quorum,omitempty"`
 	Members  []MemberRecord `json:"members"`
 	Findings int            `json:"findings"`
-	Leases   *int64         `json:"leases,omitempty"` // left out if etcd has not listed them
+	Leases   *int64         `json:"leases,omitempty"`   // left out if etcd has not listed them
+	LeftOut  string         `json:"left_out,omitempty"` // the comparisons of data that were not made
 }
 
 // MemberRecord is one member in a VerdictRecord.
@@ -86,7 +87,7 @@ func findingRecord(f check.Finding) FindingRecord {
 func CheckRecords(r check.Report) []Record {
 	v := VerdictRecord{
 		Level: r.Level.String(), Known: r.Cluster.Known, Cluster: r.Cluster.ID, Version: r.Cluster.Version, Leader: r.Cluster.Leader,
-		Members: []MemberRecord{}, Findings: len(r.Findings),
+		Members: []MemberRecord{}, Findings: len(r.Findings), LeftOut: r.LeftOut,
 	}
 	if r.Cluster.Known {
 		v.Quorum = budgetRecord(new(r.Cluster.Budget()))

@@ -33,6 +33,7 @@ const hashTime = time.Hour
 // checkFlags are those of etcdplay check.
 type checkFlags struct {
 	isUrgent    bool // a repair waits for the check, so hash does not prolong it
+	plansFollow bool // see check.Options
 	site.Target      // only inventory and cluster
 	endpoints   []string
 	client      clientFlags
@@ -64,7 +65,7 @@ With --slow, it measures for ten seconds, and says whether the cluster is slow a
 the disk, CPU, memory, the network or the load. It writes no key.
 
 With --verbose, it also plans a replacement of each member and a restore, and says
-what would be refused.
+what would be refused. For that, it compares the members' data even if it is large.
 
 If the inventory has several clusters, it checks all, or those of --select, and prints
 one table, worst first. It exits with code 1 unless all of them are healthy.
@@ -124,11 +125,12 @@ func runCheck(ui *console.Console, f checkFlags, args []string) error {
 	if f.slow {
 		return checkSpeed(in.Ctx, ui, f, t)
 	}
+	f.plansFollow = ui.Screen.Paint.Verbose && !ui.Nagios && t.inventory != ""
 	r, err := checkOnce(in.Ctx, ui, f, t)
 	if err != nil {
 		return err
 	}
-	if ui.Screen.Paint.Verbose && !ui.Nagios {
+	if f.plansFollow {
 		if t.addRepairPlans(in.Ctx, ui, &r); in.Ctx.Err() != nil {
 			return runs.ErrInterrupted
 		}
@@ -167,7 +169,7 @@ func checkTextfile(file string) error {
 // checkOnce checks the cluster, and writes the metrics if a file is wanted.
 func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) (check.Report, error) {
 	limit := checkTimeout + t.trialTime + t.sampleTime
-	if f.hash && !f.isUrgent {
+	if f.plansFollow || (f.hash && !f.isUrgent) {
 		limit += hashTime
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
@@ -176,7 +178,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
 		SkipData: f.watch, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
 		RenewalVars: t.renewalVars, TrialTime: t.trialTime, SampleTime: t.sampleTime, ShowSampling: t.showSampling,
-		Outsider: t.outsider, Repetition: t.repetition,
+		Outsider: t.outsider, Repetition: t.repetition, PlansFollow: f.plansFollow,
 	})
 	t.remembered = nil
 	switch {

@@ -91,7 +91,7 @@ func describeRefusals(all []operation.Refusal) (notes []check.Finding) {
 // addRepairPlans puts the results of the plans in the place of what the check could tell without them.
 func (t *checkTarget) addRepairPlans(ctx context.Context, ui *console.Console, r *check.Report) {
 	isUnread := func(h check.HostFacts) bool { return h.Why != "" }
-	if t.inventory == "" || !t.isWhole(r.Cluster) || r.Level == check.Critical || slices.ContainsFunc(r.Hosts, isUnread) {
+	if !t.isWhole(r.Cluster) || r.Level == check.Critical || slices.ContainsFunc(r.Hosts, isUnread) {
 		return
 	}
 	if notes := describeRefusals(t.planRepairs(ctx, ui)); len(notes) > 0 {

@@ -10,6 +10,10 @@ import (
 
 // judgeData is for the comparison of the data.
 func (j *judge) judgeData() {
+	if diverged := j.listDiverged(); len(diverged) > 0 {
+		j.judgeDiverged(diverged)
+		return
+	}
 	j.judgeLostWrites()
 	d := j.Data
 	if d == nil {
@@ -38,10 +42,8 @@ func (j *judge) judgeData() {
 func (j *judge) judgeNoMajority() {
 	f := j.add(Critical, "data-differs", wholeCluster, NoMajority{}).require(NeedData)
 	for _, h := range j.Hosts {
-		if j.ServingOn(h.Name) != nil {
-			restore := j.restorePresent("snapshot_on=" + h.Name).only(IfVoterHasRightData)
-			restore.Host = h.Name
-			f.offer(restore)
+		if m := j.ServingOn(h.Name); m != nil {
+			f.offer(j.restoreFrom(*m)...)
 		}
 	}
 }

@@ -53,6 +53,7 @@ const (
 	SetsCopyAside // the cluster has all of that data
 	SetsUniqueDataAside
 	SetsUninspectedDataAside
+	LosesOwnWrites // of a serving member, if it has any
 	RemovesMember
 	RemovesUntilJoin
 	RemovesLostMember
@@ -87,6 +88,7 @@ const (
 	IfClusterHasRightData
 	IfHostHasRightData
 	IfVoterHasRightData
+	IfOthersHaveRightData
 	IfRivalHasWrongData
 	IfSourceHasNeededWrites
 	IfWritesAreUnneeded

@@ -32,7 +32,7 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 			continue
 		}
 		r.Condition = findCondition(s)
-		r.Manual = s.Doubt != recovery.Shown
+		r.Manual = s.Doubt != recovery.Shown || j.choosesBetweenDiverged(s)
 		if r.Source != nil && r.Source.LacksRevisions { // it is no better than a partial salvage
 			r.Manual = true
 			f.require(cmp.Or(f.Need, NeedData), f.Hosts...)
@@ -220,6 +220,9 @@ func (j *judge) changeAddresses(hosts []string, survivor *recovery.Machine) Reme
 
 // replaceMember returns the remedy that replaces the member, or removes it if the inventory has no host for it.
 func (j *judge) replaceMember(cost Cost, m world.Member) Remedy {
+	if j.mayHaveOwnWrites(m) {
+		cost = LosesOwnWrites
+	}
 	host := j.hostOf(m)
 	switch {
 	case host == "":
@@ -232,6 +235,9 @@ func (j *judge) replaceMember(cost Cost, m world.Member) Remedy {
 
 // removeMember returns the remedy that takes a member without a vote, or one that is down, off the member list.
 func (j *judge) removeMember(cost Cost, m world.Member, more ...string) Remedy {
+	if j.mayHaveOwnWrites(m) {
+		cost = LosesOwnWrites
+	}
 	vars := append([]string{"id=" + m.ID}, more...)
 	if b := j.Cluster.Budget(); b.Healthy <= world.Quorum(b.Voters-1) {
 		vars = append(vars, "allow_no_tolerance=true")

@@ -25,9 +25,11 @@ type Facts struct {
 	Client         engine.Cluster
 	ClientUntil    time.Time // when etcdplay's client certificate expires; zero without one
 	InventoryHosts []engine.HostSpec
-	Hosts          []*Host // in the order of InventoryHosts
-	Outsider       string  `json:",omitempty"` // see gather.Options
-	LiveV2Keys     int     // that a member is seen to have, if one serves; see also Host.V2
+	Hosts          []*Host         // in the order of InventoryHosts
+	Outsider       string          `json:",omitempty"` // see gather.Options
+	LiveV2Keys     int             // that a member is seen to have, if one serves; see also Host.V2
+	KeyComparisons []KeyComparison `json:",omitempty"` // only if serving voters disagree
+	LeftOut        LeftOut         `json:",omitzero"`
 	Strays         []Stray
 	Instances      []Instance `json:",omitempty"` // set if the endpoints lead to several clusters with the same IDs
 	Move           Move

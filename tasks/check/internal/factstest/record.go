@@ -27,6 +27,10 @@ func Append(file string, f facts.Facts) error {
 			o.LastPut = nil
 		}
 	}
+	for i := range f.KeyComparisons {
+		c := &f.KeyComparisons[i]
+		c.OnlySuspect.Names, c.OnlyKept.Names, c.Altered.Names, c.Undecided.Names = nil, nil, nil, nil
+	}
 	out, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

@@ -23,6 +23,8 @@ import (
 // Options says what else to observe.
 type Options struct {
 	Hash bool // compare the data of all voters; this reads the whole key space of each
+	// PlansFollow says that trial plans follow, which need the hashes of the voters. The check then compares them first.
+	PlansFollow bool
 	// Hosts is the hosts of the inventory, which are read too. Without any, only etcd is
 	// asked, and the cures begin with the command that writes an inventory.
 	Hosts []engine.HostSpec
@@ -70,6 +72,7 @@ type Reading struct {
 	Facts facts.Facts
 
 	look               engine.Look
+	membersLook        engine.Look // with the detours on which the members have answered
 	options            Options
 	hosts              []*hostReader
 	clientCertificates map[string]clientcert.Found // by host; nil unless the inventory takes them from the hosts
@@ -114,6 +117,8 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 	}
 	f.Strays = append(f.Strays, findSecondClusters(ctx, l, f.Cluster, o.Hosts)...)
 	g.readInstances(ctx, l)
+	g.membersLook = l
+	g.completeHashes(ctx)
 	if o.Backups != nil {
 		f.Sources = o.Backups.listSources(ctx, l, f)
 	}
@@ -155,6 +160,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	breakTie(f.Examination, f.Hosts, func(m world.Member, revision int64) (uint32, error) {
 		return etcd.SumKeys(ctx, l, m.Endpoint, revision)
 	})
+	g.compareKeys(ctx)
 	all.Wait()
 	if err := g.readClientCertificates(); err != nil {
 		return err

@@ -25,6 +25,7 @@ var costs = map[diagnose.Cost]string{
 	diagnose.StopsMember:              "Nothing is lost: the member keeps its data, and the cluster has a quorum without it.",
 	diagnose.StopsCluster:             "Nothing is lost, but the cluster is unavailable until it is repaired.",
 	diagnose.SetsCopyAside:            "Nothing is lost, and the host's old data is set aside.",
+	diagnose.LosesOwnWrites:           "The cluster loses any writes that only this member has. You must type a confirmation, unless the plan proves that there are none.",
 	diagnose.RemovesMember:            "Nothing is lost: the cluster continues without that member.",
 	diagnose.RemovesUntilJoin:         "Nothing is lost. The host joins again in a later step.",
 	diagnose.RemovesLostMember:        "the cluster continues without that member.",
@@ -131,7 +132,9 @@ func (w Writer) describeCondition(r diagnose.Remedy) (condition, rest string) {
 	case diagnose.IfHostHasRightData:
 		return "Only if " + r.Host + " has the right data", ". " + cost
 	case diagnose.IfVoterHasRightData:
-		return "Only if the data on " + r.Host + " is right", ": all members get that data. " + cost
+		return "Only if the data on " + r.Host + " is right", ": all members get that data, and lose the writes that it lacks. " + cost
+	case diagnose.IfOthersHaveRightData:
+		return "Only if the other members have the right data", ": the writes that only this member has are set aside." + typed
 	case diagnose.IfRivalHasWrongData:
 		return "Only if " + nameSourceOf(r) + " has the right data", ": the writes that only another source has are given up. " + cost
 	case diagnose.IfSourceHasNeededWrites:

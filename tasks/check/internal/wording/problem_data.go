@@ -36,6 +36,9 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 		return say("Member "+f.About+" "+p.Member.DescribeLoss()+". Its clients read old data.", "Replace the member: it then gets the leader's data.")
 	case diagnose.DataDiffers:
 		return say(fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", f.About, w.Data.Revision), cureReplace)
+	case diagnose.MembersDiverged:
+		return say("The members have diverged: clients have made writes that only some members have.",
+			"Stop all clients that write, and choose whose data to keep. Before you run one of these commands, read the keys that you still need from the other members.")
 	case diagnose.NoMajority:
 		return say(fmt.Sprintf("The voters have different data at revision %d, and no majority of them agrees.", w.Data.Revision),
 			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", w.etcdctl("endpoint hashkv --cluster"))

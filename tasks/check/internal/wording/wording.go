@@ -48,7 +48,7 @@ func (w Writer) Describe(f *diagnose.Finding) Text {
 	}
 	t.Cure += afterCure(f) + w.describeNameRenewal(f) + w.describeDelegation(f.Delegated) + w.describeSharedMachine(f)
 	addAutoCompaction(t, f.Uncompacted)
-	t.Clues = w.describeClues(f.Clues, f.Cure)
+	t.Clues = append(w.describeKeys(f), w.describeClues(f.Clues, f.Cure)...)
 	t.Commands = append(w.listSalvageFirst(f), w.listCommands(f, t.Commands)...)
 	for _, r := range f.Reasons {
 		t.Reasons = append(t.Reasons, describeReason(r))

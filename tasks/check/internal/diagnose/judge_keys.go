@@ -1,0 +1,67 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// MembersDiverged is serving voters with writes that the voter lacks whose data would replace theirs.
+type MembersDiverged struct{}
+
+// listDiverged returns the IDs of the serving voters whose replacement is known to lose writes.
+func (j *judge) listDiverged() []string {
+	diverged := lists.Filter(j.KeyComparisons, facts.KeyComparison.HasOwnWrites)
+	return lists.Map(diverged, func(c facts.KeyComparison) string { return c.Suspect })
+}
+
+// judgeDiverged offers one command for each member whose data could be kept, and chooses none.
+func (j *judge) judgeDiverged(diverged []string) {
+	f := j.add(Critical, "data-differs", wholeCluster, MembersDiverged{}).require(NeedData)
+	f.offer(j.keepUnsuspected(diverged[0])...)
+	for _, id := range diverged {
+		f.offer(j.restoreFrom(*j.memberWith(id))...)
+	}
+}
+
+// keepUnsuspected gives up the writes of the suspects. It prefers a replacement, during which the cluster serves.
+func (j *judge) keepUnsuspected(suspect string) []Remedy {
+	m := *j.memberWith(suspect)
+	steps := j.steps.ForWrongData(findMachine(j.state, m))
+	mayReplace := slices.ContainsFunc(steps, func(s recovery.Step) bool { return s.Action == recovery.Replace && s.Refusal.ID == "" })
+	if !mayReplace || len(j.KeyComparisons) > 1 {
+		return j.restoreFrom(*j.memberWith(j.KeysOf(suspect).Kept))
+	}
+	return []Remedy{j.replaceMember(LosesOwnWrites, m).only(IfOthersHaveRightData)}
+}
+
+// restoreFrom gives all members the data of one voter. There is no such remedy if the inventory has no host for it.
+func (j *judge) restoreFrom(m world.Member) []Remedy {
+	host := j.hostOf(m)
+	if host == "" {
+		return nil
+	}
+	r := j.restorePresent("snapshot_on=" + host).only(IfVoterHasRightData)
+	r.Host = host
+	return []Remedy{r}
+}
+
+// mayHaveOwnWrites reports whether a serving voter has other data, and nothing proves that it only lacks writes.
+func (j *judge) mayHaveOwnWrites(m world.Member) bool {
+	if c := j.KeysOf(m.ID); c != nil {
+		return !c.Relate(j.differs(m)).Covers()
+	}
+	return m.Lacks > 0 && m.Health == world.Healthy && !m.Learner
+}
+
+// choosesBetweenDiverged reports whether a step, for whatever fault, would give up the writes of one side.
+func (j *judge) choosesBetweenDiverged(s recovery.Step) bool {
+	diverged := j.listDiverged()
+	if s.Action.MakesCluster() {
+		return len(diverged) > 0
+	}
+	return s.Action == recovery.Replace && slices.Contains(diverged, s.On[0].Member.ID)
+}

@@ -1,0 +1,77 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/keydiff"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
+)
+
+// removalLoss is remembered under the ID of a member, because the run has usually stopped the member before its removal.
+type removalLoss engine.Loss
+
+// findLossOfRemoval finds the writes that a serving voter has acknowledged, and that the voters which stay do not have.
+func findLossOfRemoval(ctx context.Context, l engine.Look, a RemoveArgs, w *world.World) engine.Loss {
+	id := memberlist.CanonicalID(a.ID)
+	planned, wasPlanned := memo.Get[removalLoss](l.Kept, id)
+	if wasPlanned && !l.Began.IsZero() {
+		return engine.Loss(planned)
+	}
+	loss := compareLeavingMember(ctx, l, a.Reach, w.Cluster, id)
+	memo.Put(l.Kept, id, removalLoss(loss))
+	return loss
+}
+
+func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model world.Cluster, id string) engine.Loss {
+	m := model.Member(id)
+	staying := lists.Filter(access.ListLiveVoters(model), func(other world.Member) bool { return other.ID != id })
+	if m == nil || m.Learner || !hasServed(*m) || len(staying) == 0 {
+		return engine.Loss{}
+	}
+	acc, err := access.New(l, r)
+	if err != nil {
+		return engine.Loss{} // the task fails with this error before it removes anything
+	}
+	leaving := *m
+	leaving.Health = world.Healthy // a plan may have stopped it in the model
+	model.Members = append([]world.Member{leaving}, staying...)
+	isOutvoted := false
+	if leaving.Lacks == 0 {
+		h, _ := acc.RecallHashes(ctx, model) // the hashes that came count, even if others did not
+		if !h.StandsAlone(id) {
+			return engine.Loss{}
+		}
+		agreeing := h.Agreeing()
+		isOutvoted = len(agreeing) > 1
+		if isOutvoted {
+			staying = lists.Filter(staying, func(other world.Member) bool { return slices.Contains(agreeing, other.ID) })
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+progress.AtSlowRate(4*access.LargestInUse(model)))
+	defer cancel()
+	d := keydiff.CompareMembers(ctx, &Session{Cluster: model, access: acc}, leaving, staying[0])
+	if d.Relate(isOutvoted).Covers() {
+		return engine.Loss{}
+	}
+	return describeRemovalLoss(d, leaving.Label(), staying[0].Label())
+}
+
+// hasServed reports whether the survey has found the member serving, whatever a plan has done to it since.
+func hasServed(m world.Member) bool { return m.Endpoint != "" && m.Standing == world.Serves }
+
+func describeRemovalLoss(d keydiff.Difference, leaving, staying string) engine.Loss {
+	what := "any writes that " + leaving + " has and " + staying + " lacks"
+	if d.HasOwnWrites() {
+		what = "the writes that " + leaving + " has and " + staying + " lacks"
+	}
+	return engine.Loss{What: what, Detail: strings.Join(d.Describe(leaving, staying), " "), Typed: "lose the writes of " + leaving}
+}
