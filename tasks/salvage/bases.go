@@ -42,7 +42,8 @@ func tryBases(ctx context.Context, l engine.Look, named string, q assemble.Reque
 	notes = append(notes, fetchBackups(ctx, l, names[:min(1, len(names))], &q)...)
 	r, err = assembleHere(ctx, l, q)
 	said, isAnswer := errors.AsType[*onhost.Error](err)
-	mayImprove := (err == nil && !r.Complete) || (isAnswer && said.Code == assemble.CodeNothing)
+	endsEarly := r.Revision < r.HighestRevision && r.BaseKind != assemble.FromSnapshot
+	mayImprove := (err == nil && (!r.Complete || endsEarly)) || (isAnswer && said.Code == assemble.CodeNothing)
 	if mayImprove && len(names) > 1 {
 		notes = append(notes, fetchBackups(ctx, l, names[1:], &q)...)
 		r, err = assembleHere(ctx, l, q)

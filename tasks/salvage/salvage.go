@@ -38,6 +38,8 @@ type Options struct {
 	Base string
 	Etcd string // the binary on this machine that replays; "" to choose one
 	To   string // the snapshot, on this machine
+	// KeepLater adds the writes that have survived after the last proven state. The result is then partial.
+	KeepLater bool
 }
 
 func (o Options) source() string {
@@ -91,7 +93,7 @@ func produce(ctx context.Context, l engine.Look, o Options, reportPath string) (
 		return r, err
 	}
 	defer func() { err = cmp.Or(err, removeScratch(scratch)) }()
-	q := assemble.Request{Etcd: o.Etcd, Scratch: scratch, To: filepath.Join(scratch, "salvaged.db")}
+	q := assemble.Request{Etcd: o.Etcd, KeepLater: o.KeepLater, Scratch: scratch, To: filepath.Join(scratch, "salvaged.db")}
 	notes, err := copyData(ctx, l, o, &q)
 	if err != nil {
 		return r, err

@@ -45,7 +45,7 @@ var usual = []string{
 }
 
 // long are the subjects that are exhaustive loops, or take longer than a part should. They run only if ONLY names them.
-var long = []string{"large", "release", "mutants", "fuzz", "editor", "races-tasks"}
+var long = []string{"large", "release", "mutants", "fuzz", "editor", "races-tasks", "power-cuts"}
 
 // explored are the subjects of make explore.
 var explored = []string{"drills", "lives", "installations", "reversible", "kills", "failures", "matrix", "plans", "keys", "recording", "faults", "lab"}
@@ -124,6 +124,7 @@ var groups = []group{
 	{subject: "drills", pkg: "drilltest", tools: sandboxTools},
 	{subject: "scripts", pkg: "scripttest", tools: sandboxTools},
 	{subject: "faults", pkg: "wrecktest", list: variants(1), tools: sandboxTools},
+	{subject: "power-cuts", pkg: "assemble", tests: "TestPowerCuts", tools: sandboxTools},
 	{subject: "tasks", pkg: "decoytest", tools: sandboxTools},
 	{subject: "tasks", pkg: "tasks/", tools: sandboxTools},
 	{subject: "library", tools: sandboxTools},

@@ -53,6 +53,7 @@ It is also stored as SNAPSHOT.salvage.json. A partial result has exit code 10.`,
 	flags.StringVar(&o.WALDir, "wal-dir", "", "the `DIR` of the WAL, if etcd ran with --wal-dir (default: as in the host's settings, then member/wal)")
 	flags.StringVar(&o.Base, "base", "", "a snapshot or `BACKUP` to replay the WAL on (default: the newest backup that fits)")
 	flags.StringVar(&o.Etcd, "etcd", "", "the etcd `BINARY` that replays (default: the one in $PATH if it has the data's version, then the built-in one)")
+	flags.BoolVar(&o.KeepLater, "keep-later-writes", false, "add the writes that have survived after the last proven state; the result is then partial")
 	flags.StringVarP(&c.target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&c.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	return cmd

@@ -9,7 +9,8 @@
 //   - The entry of the WAL that follows the base is known by content, and not only by an index (join_host.go).
 //   - Neither a free page nor an earlier entry contradicts the base (audit_host.go).
 //   - The users and leases of that moment are known (buckets_host.go).
-//   - The WAL is unbroken from the join on, and the replay agrees with each surviving row (result_host.go).
+//   - The WAL is unbroken from the join to the result, and the replay agrees with each surviving row (result_host.go).
+//   - Any later rows come from entries that were not replayed (proven_host.go). They count as lost.
 package assemble
 
 // Verb is the name under which package onhost runs Run.
@@ -32,6 +33,8 @@ type Request struct {
 	Etcd     string   // the binary that replays; "" lets Run choose
 	Scratch  string   // an existing directory with mode 0700, which the caller removes
 	To       string   // the snapshot; it is replaced
+	// KeepLater adds the rows that have survived after the last proven state. The result is then partial.
+	KeepLater bool
 }
 
 // Base is an intact database that the WAL may continue.

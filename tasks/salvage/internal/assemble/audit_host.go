@@ -5,6 +5,7 @@ package assemble
 import (
 	"hash/crc32"
 	"hash/maphash"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
@@ -60,6 +61,7 @@ func (j *job) audit(b *base) *audit {
 	a := &audit{doubts: doubts{}, leases: map[int64]bool{}, base: b, traces: b.span.Trace(b.index), latest: newKeyMap[version]()}
 	a.readVersions()
 	a.checkLiveRows()
+	a.checkTornRows(j.wal, j.findTornRevision(b))
 	for key := range a.traces.ListExisting() {
 		if !a.latest.get([]byte(key)).isLive && a.isWithinWAL() {
 			a.doubts[key] = isMissing
@@ -123,6 +125,32 @@ func (a *audit) checkLiveRows() {
 			a.doubts[string(r.Key)] = isOutdated
 		}
 	}
+}
+
+// checkTornRows doubts each large value after a revision that the WAL cannot verify. The disk has lost writes of that
+// time, and a page in the middle of a value has no header that would show its loss.
+func (a *audit) checkTornRows(wal *entries.WAL, after int64) {
+	if after >= a.base.revision {
+		return
+	}
+	for r := range a.base.rows {
+		if r.Revision <= after || !r.Overflows || !r.IsPut() || !a.latest.get(r.Key).is(r) {
+			continue
+		}
+		if !slices.ContainsFunc(wal.Spans, func(s *entries.Span) bool { return s.FindPut(r.Key, r.Value, 0) != 0 }) {
+			a.doubts[string(r.Key)] = isGarbled
+		}
+	}
+}
+
+// hasWrongKeys reports whether the base lacks a put or a deletion.
+func (a *audit) hasWrongKeys() bool {
+	for _, reason := range a.doubts {
+		if reason != isGarbled {
+			return true
+		}
+	}
+	return false
 }
 
 // hasSimilarPut reports whether the base has applied an entry from an index on, with the row's key and size.

@@ -68,8 +68,8 @@ func (j *job) listBases(span *entries.Span) iter.Seq[*base] {
 	return func(yield func(*base) bool) {
 		offer := func(b *base) (more bool) { return b == nil || !j.passesAudit(b) || yield(b) }
 		own := snapshot{title: databaseTitle, file: j.file, root: findIntactRoot(j.file)}
-		isAhead := own.root != nil && own.root.Index > j.wal.Last()
-		if isAhead && !offer(j.joinByIndex(FromDatabase, own, span)) {
+		isAhead := own.root != nil && j.endsBefore(span, own.root.Index)
+		if isAhead && !j.isContradicted && !offer(j.joinByIndex(FromDatabase, own, span)) {
 			return
 		}
 		for _, s := range j.snapshots {
@@ -77,7 +77,7 @@ func (j *job) listBases(span *entries.Span) iter.Seq[*base] {
 				return
 			}
 		}
-		if !offer(j.beginEmpty(span)) {
+		if !offer(j.beginEmpty(span)) || j.isContradicted {
 			return
 		}
 		hasJoined := false
@@ -88,7 +88,7 @@ func (j *job) listBases(span *entries.Span) iter.Seq[*base] {
 				return
 			}
 		}
-		if own.root != nil && !isAhead && !hasJoined {
+		if own.root != nil && own.root.Index <= span.Last() && !hasJoined {
 			offer(j.joinByIndex(FromDatabase, own, span))
 		}
 	}
@@ -106,6 +106,10 @@ func (j *job) passesAudit(b *base) bool {
 	j.say("checking %s against the WAL", b.title)
 	a := j.audit(b)
 	b.leases = a.leases
+	// A fragment is too short to show why a key is gone, and an earlier join may replace a garbled value.
+	if b.kind == FromDatabase && !b.span.IsFragment && a.isWithinWAL() && a.hasWrongKeys() {
+		j.isContradicted = true
+	}
 	switch {
 	case a.mixesCompactions:
 		j.reject(b, "it has pages from before and after a compaction")

@@ -65,8 +65,10 @@ func (j *job) chooseRoot(span *entries.Span, index uint64) (root *pages.Root, ch
 			applied++ // etcd 3.4 may store its index only with the next row
 		}
 		changed = 0
-		for i := range span.Select(entries.Auth, 0, applied) {
-			changed = i
+		for _, s := range j.wal.Spans {
+			for i := range s.Select(entries.Auth, span.First-1, applied) {
+				changed = i
+			}
 		}
 		if changed > index {
 			continue
@@ -125,7 +127,7 @@ func (j *job) findLeases(b *base) leaseSet {
 			s.guessed = append(s.guessed, id)
 		}
 	}
-	if isIntact {
+	if isIntact && !b.hasLaterRoot() { // a lost entry may have revoked a lease
 		return s
 	}
 	for _, e := range b.span.Select(entries.Keys, b.index, b.span.Last()) {
@@ -136,6 +138,11 @@ func (j *job) findLeases(b *base) leaseSet {
 		}
 	}
 	return s
+}
+
+// hasLaterRoot reports whether the users and leases of a base are from after the end of its replay.
+func (b *base) hasLaterRoot() bool {
+	return b.root != nil && b.root.Index > max(b.index, b.span.Last())
 }
 
 // followWAL lets a lease's last entry before the join decide whether it exists, or else its first entry after the join.

@@ -89,7 +89,10 @@ func (h *history) damage(d damage, seed int) *wreck {
 }
 
 // loseWrites gives each page that the last commits have written a chance of 30 % to have an earlier content.
-func (w *wreck) loseWrites(commits int) {
+func (w *wreck) loseWrites(commits int) { w.loseShare(commits, 3) }
+
+// loseShare is loseWrites with a chance in tenths.
+func (w *wreck) loseShare(commits, tenths int) {
 	for hasLost := false; !hasLost; {
 		for id, page := range w.pages {
 			var earlier [][]byte
@@ -101,7 +104,7 @@ func (w *wreck) loseWrites(commits int) {
 					earlier = append(earlier, c.pages[id])
 				}
 			}
-			if len(earlier) > 0 && w.random.IntN(10) < 3 {
+			if len(earlier) > 0 && w.random.IntN(10) < tenths {
 				copy(w.database[id*pageSize:], earlier[w.random.IntN(len(earlier))])
 				hasLost = true
 			}

@@ -30,7 +30,8 @@ func (j *job) finish(ctx context.Context, r *result) (report Report, err error) 
 		Format: ReportFormat, Index: max(j.wal.Last(), j.findApplied(), b.index), Revision: r.revision, HighestRevision: j.findHighest(r),
 		Base: b.title, BaseKind: b.kind, BaseRevision: b.revision, Replayed: r.replayed, Compared: r.compared,
 		Etcd: cmp.Or(j.etcd.binary, "built in"), EtcdVersion: j.etcd.version, DataVersion: j.findDataVersion(),
-		Problems: j.listProblems(r), Unproven: j.listUnproven(r), Notes: slices.Concat(j.listNotes(r), j.notes),
+		Problems: j.listProblems(r), Unproven: j.listUnproven(r), Notes: slices.Concat(j.listNotes(r), j.listRejected(b.title)),
+		LaterRows: j.countLaterRows(r),
 	}
 	if j.wal.Member != 0 {
 		report.MemberID, report.ClusterID = strconv.FormatUint(j.wal.Member, 16), strconv.FormatUint(j.wal.Cluster, 16)
@@ -52,6 +53,17 @@ func (j *job) finish(ctx context.Context, r *result) (report Report, err error) 
 	}
 	report.Size, report.SHA256, err = writeSnapshot(ctx, j.To, rows, others)
 	return report, err
+}
+
+func (j *job) countLaterRows(r *result) int {
+	later := map[pages.Position]bool{} // free pages have copies
+	nodes := lists.Filter(j.file.Nodes, func(n *pages.Node) bool { return n.Last.Revision > r.revision })
+	for row := range j.file.Rows(nodes...) {
+		if row.Revision > r.revision {
+			later[row.Position] = true
+		}
+	}
+	return len(later)
 }
 
 func countKeys(rows iter.Seq[pages.Row]) (count int64) {
@@ -154,7 +166,11 @@ func (j *job) findCommitted(r *result) int64 {
 	if isAlone {
 		return r.revision
 	}
-	uncommitted := b.span.Count(entries.Writes, max(j.wal.Commit, j.findApplied(), b.index), b.span.Last())
+	committed := max(j.wal.Commit, j.findApplied())
+	if b.span.Last() < j.wal.Last() { // the lost records may have replaced the last entries of the span
+		committed = b.span.Commit
+	}
+	uncommitted := b.span.Count(entries.Writes, max(committed, b.index), b.span.Last())
 	return max(r.confirmed, r.revision-int64(uncommitted))
 }
 
@@ -173,7 +189,6 @@ func (j *job) listProblems(r *result) (problems []string) {
 		add(len(r.remains.listLost(b.revision)) > 0, "the database has lost pages whose rows the WAL cannot replace")
 		add(len(problems) == 0, "no intact part of the database could be matched with an entry of the WAL")
 	}
-	add(max(b.index, b.span.Last()) < j.wal.Last(), "the WAL is broken after index %d, so its entries up to index %d were not replayed", b.span.Last(), j.wal.Last())
 	add(len(r.differing) > 0, "the replay and the surviving rows differ for %s", prose.Count(len(r.differing), "key"))
 	add(!r.hasUsers && b.span.HasUsers(), "the users and roles are lost, so authentication is off in the snapshot, and writes that etcd had denied may have been applied")
 	add(r.leases.isUncertain, "the list of leases is lost, so it is not known whether some puts had succeeded")
@@ -186,6 +201,10 @@ func (j *job) listProblems(r *result) (problems []string) {
 
 func (j *job) listUnproven(r *result) (all []string) {
 	b := r.base
+	if n := j.countLaterRows(r); n > 0 {
+		all = append(all, fmt.Sprintf("the snapshot leaves out %s that the database has after revision %d, because other writes of that time may be lost "+
+			"(the salvage command with --keep-later-writes includes them, in a partial result)", prose.Count(n, "write"), r.revision))
+	}
 	if b.kind != FromWAL && !b.hasSum {
 		all = append(all, fmt.Sprintf("the old values, up to revision %d, have no checksum, so a changed byte in them may go unnoticed", b.revision))
 	}
@@ -206,10 +225,16 @@ func (j *job) listUnproven(r *result) (all []string) {
 			all = append(all, "the last changes of users and roles may be missing")
 		}
 	}
+	if b.hasLaterRoot() {
+		all = append(all, fmt.Sprintf("the users, roles and leases may include changes from after revision %d", r.revision))
+	}
 	return append(all, "keys of the v2 API are not recovered")
 }
 
 func (j *job) listNotes(r *result) (notes []string) {
+	if b := r.base; max(b.index, b.span.Last()) < j.wal.Last() {
+		notes = append(notes, fmt.Sprintf("the WAL is broken after index %d, so its entries up to index %d were not replayed", b.span.Last(), j.wal.Last()))
+	}
 	if j.wal.HasDamagedEnd || (len(j.wal.Spans) > 0 && j.wal.Last() < j.findApplied()) {
 		notes = append(notes, fmt.Sprintf("the WAL is cut off or unreadable after index %d", j.wal.Last()))
 	}

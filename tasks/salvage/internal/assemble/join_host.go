@@ -72,7 +72,8 @@ func (j *job) joinByContent(top *pages.Node, span *entries.Span) *base {
 	if n := len(anchors); n > 0 && anchors[n-1].index <= earliest {
 		root, earliest = j.chooseRoot(span, anchors[n-1].index-1)
 	}
-	if root == nil && span.HasUsers() {
+	mayFindRootEarlier := span.IsFragment && len(j.file.Roots) > 0
+	if root == nil && (span.HasUsers() || mayFindRootEarlier) {
 		return nil
 	}
 	for _, a := range anchors {

@@ -20,18 +20,24 @@ type remains struct {
 	compacted  int64
 	inTree     map[*pages.Node]bool
 	holes      []pages.Hole
-	lastAnchor anchor // zero if there is none
+	lastAnchor anchor  // zero if there is none
+	earlier    *result // a replay whose rows replace those up to its revision; usually nil
 }
 
-// replayRemains returns a partial result. A replay on an incomplete base can go astray, so it takes the earliest join
-// whose replay agrees with the surviving rows.
-func (j *job) replayRemains(ctx context.Context) (r *result, err error) {
+// replayRemains returns a partial result.
+func (j *job) replayRemains(ctx context.Context) (*result, error) {
 	if j.file.Highest == 0 {
 		return nil, j.refuseAsEmpty()
 	}
 	j.say("collecting the rows that are left")
 	m := j.findRemains()
-	for _, b := range j.listJoins(m) {
+	return j.replayJoins(ctx, m, j.listJoins(m))
+}
+
+// replayJoins takes the earliest join whose replay agrees with the surviving rows, since a replay on an incomplete base
+// can go astray.
+func (j *job) replayJoins(ctx context.Context, m *remains, joins []*base) (r *result, err error) {
+	for _, b := range joins {
 		if r != nil {
 			r.close()
 		}
@@ -40,17 +46,45 @@ func (j *job) replayRemains(ctx context.Context) (r *result, err error) {
 			return nil, err
 		}
 		r.remains = m
-		if len(r.differing) == 0 && r.revision >= j.file.Highest {
-			break
+		switch {
+		case len(r.differing) > 0:
+		case r.revision >= j.file.Highest:
+			return r, nil
+		case m.earlier == nil && j.endsEarly(r):
+			return j.addLaterRows(ctx, m, r)
 		}
 	}
 	return r, nil
 }
 
-func (j *job) findRemains() *remains {
+// addLaterRows returns a partial result with the rows of an earlier replay, and all that have survived after them. It
+// takes over the earlier result.
+func (j *job) addLaterRows(ctx context.Context, m *remains, earlier *result) (*result, error) {
+	m.earlier, m.compacted = earlier, max(m.compacted, earlier.compacted)
+	if m.span.First < earlier.base.span.First {
+		m.span = earlier.base.span
+	}
+	joins := j.listJoins(m)
+	if m.span == earlier.base.span { // all its entries are applied
+		joins = joins[len(joins)-1:]
+		joins[0].index = max(joins[0].index, m.span.Last())
+	}
+	r, err := j.replayJoins(ctx, m, joins)
+	if err != nil {
+		earlier.close()
+		return nil, err
+	}
+	r.earlier = earlier
+	r.replayed += earlier.replayed
+	return r, nil
+}
+
+// newRemains returns remains without a tree.
+func (j *job) newRemains() *remains {
 	m := &remains{file: j.file, span: &entries.Span{First: 1}, compacted: j.findCompacted(), inTree: map[*pages.Node]bool{}}
 	for i, s := range j.wal.Spans {
-		if i == 0 || j.findApplied() == 0 || s.First <= j.findApplied()+1 {
+		isReached := j.findApplied() == 0 || s.First <= j.findApplied()+1
+		if i == 0 || (isReached && !s.IsFragment) {
 			m.span = s
 		}
 	}
@@ -59,6 +93,11 @@ func (j *job) findRemains() *remains {
 		lastCompaction = index
 	}
 	m.traces = m.span.Trace(lastCompaction)
+	return m
+}
+
+func (j *job) findRemains() *remains {
+	m := j.newRemains()
 	top := slices.MaxFunc(j.file.Nodes, func(a, b *pages.Node) int { return cmp.Compare(a.Count, b.Count) })
 	for _, r := range j.file.Roots {
 		if r.IsCurrent && r.Top != nil && 2*r.Top.Count > top.Count {
@@ -96,6 +135,15 @@ func (m *remains) takes(r pages.Row) bool {
 
 // rows yields the best copy of each row, in their order.
 func (m *remains) rows(yield func(pages.Row) bool) {
+	var replayed int64
+	if m.earlier != nil {
+		replayed = m.earlier.revision
+		for r := range m.earlier.rows {
+			if !yield(r) {
+				return
+			}
+		}
+	}
 	var pending []pages.Row // sorted
 	flush := func(limit pages.Position) bool {
 		for ; len(pending) > 0 && pending[0].Position.Before(limit); pending = pending[1:] {
@@ -110,7 +158,7 @@ func (m *remains) rows(yield func(pages.Row) bool) {
 			return
 		}
 		for r := range m.file.Rows(n) {
-			if !m.inTree[n] && !m.takes(r) {
+			if r.Revision <= replayed || (!m.inTree[n] && !m.takes(r)) {
 				continue
 			}
 			i, isCopy := slices.BinarySearchFunc(pending, r, func(a, b pages.Row) int { return a.Position.Compare(b.Position) })
@@ -159,6 +207,8 @@ func (j *job) listJoins(m *remains) (all []*base) {
 	isUnjoined := index == 0 || index+1 < span.First
 	if isUnjoined {
 		index = span.Last()
+	} else {
+		index = max(index, j.findLastEntry(m))
 	}
 	root, _ := j.chooseRoot(span, index)
 	if root == nil && len(j.file.Roots) > 0 {
@@ -168,6 +218,44 @@ func (j *job) listJoins(m *remains) (all []*base) {
 	last := newBaseAt(m.rows, span, root, revision, revision, index)
 	last.isUnjoined = isUnjoined
 	return append(all, last)
+}
+
+// findLastEntry returns an index after which the span has no entry that the rows include. The index of a root does not
+// show that, since newer rows can survive without their root. In doubt, an entry is skipped rather than applied twice.
+func (j *job) findLastEntry(m *remains) uint64 {
+	span, from, applied := m.span, m.lastAnchor, j.findApplied()
+	var last pages.Row
+	for r := range m.rows {
+		if from.index != 0 && r.Revision > from.revision && lacksPut(span, r) {
+			return span.Last()
+		}
+		last = r
+	}
+	if from.index != 0 && last.Revision == from.revision {
+		return from.index
+	}
+	var candidates []uint64
+	reachable := from.revision // each entry raises the revision by at most one
+	for index, e := range span.Select(entries.Writes, from.index, span.Last()) {
+		reachable++
+		isFarEnough := from.index == 0 || reachable >= last.Revision
+		if isFarEnough && e.Decode().MayWrite(last.Key, last.Value, last.Deleted) {
+			candidates = append(candidates, index)
+		}
+	}
+	isApplied := (len(candidates) > 0 && candidates[0] <= applied) || span.Count(entries.Writes, 0, applied) == 0
+	switch {
+	case isApplied && j.isInNewestTree(last):
+		return applied
+	case len(candidates) > 0:
+		return slices.Max(candidates)
+	}
+	return span.Last()
+}
+
+func (j *job) isInNewestTree(r pages.Row) bool {
+	roots := j.file.Roots
+	return len(roots) > 0 && roots[0].Top != nil && !roots[0].Top.Last.Before(r.Position)
 }
 
 // listLost returns the revisions up to the join that may lack rows, in any order.

@@ -44,7 +44,7 @@ const endMark = 0x73616c76616765
 // stallTimeout is how long etcd may go without a commit. At its start, it reads the whole database and WAL.
 const stallTimeout = 20 * time.Minute
 
-// replay lets etcd apply the entries after a base. The result must be closed before the next replay.
+// replay lets etcd apply the entries after a base. An earlier result loses its file, but can be read until it is closed.
 func (j *job) replay(ctx context.Context, b *base) (*result, error) {
 	j.say("copying the rows of %s", b.title)
 	dir := filepath.Join(j.Scratch, "replay")

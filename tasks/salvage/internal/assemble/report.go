@@ -34,6 +34,8 @@ type Report struct {
 	HighestRevision int64  `json:"highest_revision"`
 	Keys            int64  `json:"keys"`
 	Index           uint64 `json:"index"` // the last entry that HighestRevision accounts for
+	// LaterRows is the number of puts and deletions after Revision that have survived, but are not in the snapshot.
+	LaterRows int `json:"later_rows"`
 
 	Base         string `json:"base"`
 	BaseKind     string `json:"base_kind"`

@@ -19,6 +19,7 @@ type result struct {
 	hasUsers bool // users and roles are known
 	replayed int
 	remains  *remains // nil if the base has no known fault
+	earlier  *result  // the replay that has the first rows of the base; usually nil
 
 	tx                  *bbolt.Tx
 	revision, compacted int64
@@ -48,6 +49,9 @@ func (r *result) close() {
 	db := r.tx.DB()
 	_ = r.tx.Rollback() // nothing was written
 	_ = db.Close()
+	if r.earlier != nil {
+		r.earlier.close()
+	}
 }
 
 func (r *result) rows(yield func(pages.Row) bool) {

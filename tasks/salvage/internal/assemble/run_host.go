@@ -13,7 +13,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
@@ -32,10 +31,15 @@ type job struct {
 	snapshots []snapshot
 	wal       *entries.WAL
 	etcd      replayer
-	notes     []string
+	rejected  []rejection
 	problems  []string // why the database gives no complete result
 	mapped    [][]byte
+	// isContradicted says that the WAL shows the database's old rows to be wrong. Another join would only hide that.
+	isContradicted bool
 }
+
+// rejection says why a base other than the member's database was passed over.
+type rejection struct{ title, why string }
 
 // base is the state from which a replay begins.
 type base struct {
@@ -63,10 +67,7 @@ func Run(ctx context.Context, _ onhost.Root, q Request) (Report, error) {
 	if err := j.open(ctx); err != nil {
 		return Report{}, err
 	}
-	r, err := j.replayProven(ctx)
-	if err == nil && r == nil {
-		r, err = j.replayRemains(ctx)
-	}
+	r, err := j.findResult(ctx)
 	if err != nil {
 		return Report{}, err
 	}
@@ -105,40 +106,21 @@ func (j *job) open(ctx context.Context) error {
 	return err
 }
 
-// replayProven returns the result of the best base that has no known fault; nil if there is none.
-func (j *job) replayProven(ctx context.Context) (*result, error) {
-	for _, span := range slices.Backward(j.wal.Spans) {
-		isLast := span.Last() == j.wal.Last()
-		if !isLast && span.Last() < j.findApplied() {
-			break
-		}
-		for b := range j.listBases(span) {
-			r, err := j.replay(ctx, b)
-			if err != nil {
-				return nil, err
-			}
-			agrees := len(r.differing) == 0
-			hasAllRevisions := r.revision >= j.file.Highest
-			isOfOtherHistory := b.needsWitness && (!agrees || r.compared == 0)
-			// A WAL that has lost its end gives an earlier state, but a true one.
-			endsEarly := isLast && (r.confirmed == r.revision || span.Last() < j.findApplied())
-			switch {
-			case isOfOtherHistory:
-				j.reject(b, "nothing shows that it is of the same history as the WAL")
-			case agrees && (hasAllRevisions || endsEarly):
-				return r, nil
-			case b.kind != FromDatabase && hasAllRevisions: // partial, but better than the damaged rows
-				return r, nil
-			default:
-				j.reject(b, "its replay does not give the rows that have survived")
-			}
-			r.close()
-			if b.kind == FromDatabase { // a later join would only hide the contradiction
-				return nil, nil
-			}
-		}
+// findResult prefers a proven state to a later one that may have wrong keys, unless the request says otherwise.
+func (j *job) findResult(ctx context.Context) (*result, error) {
+	r, err := j.replayProven(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case r == nil:
+		return j.replayRemains(ctx)
+	case j.KeepLater && r.revision < j.file.Highest:
+		j.problems = []string{fmt.Sprintf("the writes after revision %d are only those that have survived in the database", r.revision)}
+		m := j.newRemains()
+		m.holes = []pages.Hole{{From: pages.Position{Revision: r.revision + 1}, Limit: pages.End}}
+		return j.addLaterRows(ctx, m, r)
 	}
-	return nil, ctx.Err()
+	return r, nil
 }
 
 // reject notes why a base is not used. Of the many trees in the member's database, only the first one is explained.
@@ -146,14 +128,25 @@ func (j *job) reject(b *base, format string, args ...any) {
 	why := fmt.Sprintf(format, args...)
 	switch {
 	case b.kind != FromDatabase:
-		j.notes = lists.AppendNew(j.notes, b.title+" was not used as the base: "+why)
-	case len(j.problems) == 0:
+		j.rejected = slices.DeleteFunc(j.rejected, func(r rejection) bool { return r.title == b.title })
+		j.rejected = append(j.rejected, rejection{b.title, why})
+	case len(j.problems) == 0 && !b.span.IsFragment:
 		j.problems = []string{b.title + " is not a proven base: " + why}
 	}
 }
 
+// listRejected leaves out the base that was used in the end, with an earlier span.
+func (j *job) listRejected(used string) (notes []string) {
+	for _, r := range j.rejected {
+		if r.title != used {
+			notes = append(notes, r.title+" was not used as the base: "+r.why)
+		}
+	}
+	return notes
+}
+
 func (j *job) refuseAsEmpty() error {
-	reasons := append([]string{"the database has no readable rows, and the WAL does not go back to the cluster's first write"}, j.notes...)
+	reasons := append([]string{"the database has no readable rows, and the WAL does not go back to the cluster's first write"}, j.listRejected("")...)
 	return &onhost.Error{Code: CodeNothing, Text: "no key can be salvaged: " + strings.Join(reasons, "; ") +
 		". Salvage another member, pass a recent snapshot to the salvage command with --base, or restore a backup as it is"}
 }

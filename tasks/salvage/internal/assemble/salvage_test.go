@@ -26,6 +26,7 @@ func TestSalvage(t *testing.T) {
 			}
 			checkBases(t, h)
 			checkPartial(t, h)
+			checkBrokenWAL(t, h)
 		})
 	}
 }
@@ -49,6 +50,20 @@ func checkBases(t *testing.T, h *history) {
 		if !o.Complete || o.BaseKind != c.kind || o.CompleteUpTo != w.revision {
 			t.Errorf("%s: got %+v", c.name, o.Report)
 		}
+	}
+}
+
+func checkBrokenWAL(t *testing.T, h *history) {
+	w := h.crashAt(len(h.commits) - 1)
+	w.isWALCut = true
+	q := w.request(t)
+	q.Database, q.Bases = "", []Base{{h.backup, "backup"}}
+	zero(t, q.WAL[1], int64(w.commits[1].walSize), pageSize)
+	o := w.salvage(t, "broken WAL", q)
+	endsAtHole := o.CompleteUpTo == w.commits[1].revision && o.HighestRevision >= w.revision
+	notes := fmt.Sprint(o.Notes)
+	if !endsAtHole || !strings.Contains(notes, "the WAL is broken") || strings.Contains(notes, "was not used") {
+		t.Errorf("broken WAL: got %+v, want the state at revision %d", o.Report, w.commits[1].revision)
 	}
 }
 
@@ -84,10 +99,6 @@ func checkPartial(t *testing.T, h *history) {
 		}, 0, string(large.Key) + " " + isGarbled},
 		{"database older than the WAL", func(q *Request) { q.Database = h.oldBackup }, w.revision, isMissing},
 		{"no WAL", func(q *Request) { q.WAL = nil }, 0, "the WAL is missing"},
-		{"broken WAL", func(q *Request) {
-			q.Database, q.Bases = "", []Base{{h.backup, "backup"}}
-			zero(t, q.WAL[1], 10*pageSize, pageSize)
-		}, w.revision, "the WAL is broken"},
 	} {
 		q := w.request(t)
 		c.change(&q)

@@ -4,9 +4,11 @@
 package entries
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -29,6 +31,9 @@ type WAL struct {
 	Commit          uint64 // the highest index that the member knew to be committed
 	// Spans are separated by damage, by a missing file, or by a snapshot from the leader. The oldest is first.
 	Spans []*Span
+	// BeforeTear is the span after which the disk has lost some of the last writes, and has kept others. Only short spans
+	// follow it. It is nil if the WAL shows no such tear.
+	BeforeTear *Span
 	// HasDamagedEnd says that something unreadable follows the last entry.
 	HasDamagedEnd bool
 	// IsRestored says that a restore has created the WAL, so that there were keys before its first entry.
@@ -68,7 +73,32 @@ func Read(files []File) *WAL {
 	for _, s := range w.Spans {
 		s.index()
 	}
+	w.findTear()
 	return w
+}
+
+func (w *WAL) findTear() {
+	const longestFragment = 1 << 20 // bytes
+	var fragments []*Span
+	for i, s := range slices.Backward(w.Spans) {
+		if s.endsInZeros {
+			w.BeforeTear, fragments = s, w.Spans[i+1:]
+		}
+		if s.countBytes() > longestFragment {
+			break
+		}
+	}
+	for _, s := range fragments {
+		s.IsFragment = true
+	}
+}
+
+// noteSkipped takes the bytes between two verified records. etcd allocates its files in advance, so a lost write leaves zeros.
+func (w *WAL) noteSkipped(b []byte) {
+	var zeros [16]byte
+	if len(w.Spans) > 0 && bytes.Contains(b, zeros[:]) {
+		w.Spans[len(w.Spans)-1].endsInZeros = true
+	}
 }
 
 // Last returns the index of the last entry.
@@ -89,6 +119,7 @@ func (w *WAL) skipTo(index uint64) {
 // itself still lets the next one be verified.
 func (w *WAL) readFile(b []byte, sum uint32) uint32 {
 	table := crc32.MakeTable(crc32.Castagnoli)
+	verified := 0 // where the last verified record ends
 	for at := 0; at+frameSize <= len(b); {
 		frame := binary.LittleEndian.Uint64(b[at:])
 		if frame == 0 {
@@ -104,8 +135,10 @@ func (w *WAL) readFile(b []byte, sum uint32) uint32 {
 		at += frameSize
 		switch {
 		case isVerified:
+			w.noteSkipped(b[verified : at-frameSize])
 			w.addRecord(kind, parseFields(record.data))
 			at += (record.size + frameSize - 1) &^ (frameSize - 1)
+			verified = at
 		case ok && kind == checksumRecord:
 			w.HasDamagedEnd = w.hasNormalEntry // the file before has lost its end, unless etcd has purged it
 			at += (record.size + frameSize - 1) &^ (frameSize - 1)
@@ -156,6 +189,10 @@ func (w *WAL) addRecord(kind uint64, f fields) {
 		w.Member, w.Cluster = f.numbers[1], f.numbers[2]
 	case stateRecord:
 		w.Commit = max(w.Commit, f.numbers[3])
+		if len(w.Spans) > 0 && !w.HasDamagedEnd {
+			last := w.Spans[len(w.Spans)-1]
+			last.Commit = max(last.Commit, f.numbers[3])
+		}
 	case snapshotRecord:
 		w.addSnapshot(f.numbers[1], f.numbers[2])
 	case entryRecord:
@@ -200,7 +237,7 @@ func (w *WAL) addEntry(index uint64, e Entry) {
 	}
 	last := w.Spans[len(w.Spans)-1]
 	last.entries = append(last.entries, e)
-	w.HasDamagedEnd = false
+	w.HasDamagedEnd, last.endsInZeros = false, false
 }
 
 func (w *WAL) dropFrom(index uint64) {

@@ -12,6 +12,12 @@ type Span struct {
 	First uint64
 	// HasAuth says that authentication may have been on, and HasAlarm that an alarm may have been active.
 	HasAuth, HasAlarm bool
+	// Commit is the highest index that the member knew to be committed before the span ended.
+	Commit uint64
+	// IsFragment says that the span comes after WAL.BeforeTear.
+	IsFragment bool
+
+	endsInZeros bool // and more records follow them
 
 	entries []Entry
 	seed    maphash.Seed
@@ -32,6 +38,13 @@ func (s *Span) Has(index uint64) bool { return s.First <= index && index <= s.La
 
 // Continues reports whether the span has all that follows a database which has applied an index.
 func (s *Span) Continues(index uint64) bool { return s.First <= index+1 && index <= s.Last() }
+
+func (s *Span) countBytes() (n int) {
+	for _, e := range s.entries {
+		n += len(e.Data)
+	}
+	return n
+}
 
 // At returns an entry that the span has.
 func (s *Span) At(index uint64) Entry { return s.entries[index-s.First] }
