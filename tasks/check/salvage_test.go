@@ -37,7 +37,9 @@ func TestSalvageAmongSources(t *testing.T) {
 		if !judge(f.Facts).HasUnfinishedTrial() {
 			t.Errorf("%s: repair would try no salvage", name)
 		}
-		f.Hosts[0].Salvage = &facts.Salvage{IsPartial: c.salvaged == 0}
+		for i, h := range f.Hosts {
+			h.Salvage = &facts.Salvage{IsPartial: i > 0 || c.salvaged == 0}
+		}
 		if c.salvaged > 0 {
 			s := sources.Source{Kind: sources.Salvage, ClusterID: "c1", Begin: now, End: now, Revision: c.salvaged, Playbook: "restore-v3", Vars: []string{"salvage=a"}}
 			f.Sources.Sources = append(f.Sources.Sources, s)

@@ -10,14 +10,13 @@ import (
 func (j *judge) judgeDatabase() {
 	d := j.Database
 	m := j.memberWith(d.MemberID)
-	isOutvoted := j.Data != nil && !j.Data.Equal
 	switch {
 	case d.MemberID == "" || m == nil:
+	case j.needsSalvage(*m):
+		j.judgeServedDamage(*m)
 	case j.skipsWrites(*m) && !j.Host(m.Host).WALLacksWrites:
 		f := j.add(Critical, "log-incomplete", j.LabelOf(*m), SkipsWrites{})
 		j.offerSteps(f, j.steps.Select(findMachine(j.state, *m), recovery.Rebuild))
-	case j.servesDamage() && !isOutvoted && m.Lacks == 0:
-		j.judgeServedDamage(*m)
 	case d.Unread != "" && (j.Data == nil || j.Data.Denied == ""):
 		j.add(Note, "data-not-compared", j.LabelOf(*m), DatabaseUnread{})
 	}
@@ -32,6 +31,13 @@ func (j *judge) judgeServedDamage(m world.Member) {
 	}
 	stop := j.newRemedy(StopsCluster, "stop-member", "hosts="+listHosts(hosts), "allow_downtime=true").leaveToPerson()
 	f.show(stop).offer(stop)
+}
+
+// needsSalvage reports whether the member serves a damaged database, and no other member is known to have better data.
+// That comes before any fault of its WAL, whose remedy would rebuild the cluster from the damaged database.
+func (j *judge) needsSalvage(m world.Member) bool {
+	isOutvoted := j.Data != nil && !j.Data.Equal
+	return m.ID == j.Database.MemberID && j.servesDamage() && !isOutvoted && m.Lacks == 0
 }
 
 func (j *judge) servesDamage() bool { return j.Database.Missing.Count > 0 || j.Database.Damage != "" }

@@ -52,7 +52,7 @@ func (j *judge) judgeUnconfirmedBreaks() {
 // judgeLeaderWAL is for a leader that was started on a WAL that had lost entries, beside an intact database.
 func (j *judge) judgeLeaderWAL() {
 	for _, m := range j.members {
-		if h := j.Host(m.Host); h.WALLacksWrites {
+		if h := j.Host(m.Host); h.WALLacksWrites && !j.needsSalvage(m) {
 			f := j.addOn(Critical, "log-incomplete", h, LeaderWALIncomplete{})
 			j.offerSteps(f, j.steps.Select(findMachine(j.state, m), recovery.Rebuild))
 		}

@@ -21,10 +21,13 @@ func (j *judge) listSalvageable() []string {
 }
 
 // hasWALWithoutDatabase reports whether a host has a WAL of this cluster, and no database that etcd could continue with it.
+// A WAL that etcd refuses counts too, because the salvage reads past the damage.
 func (j *judge) hasWALWithoutDatabase(h *facts.Host) bool {
 	d := h.Data
 	switch {
-	case !j.isOwnData(h), !d.LogReadable, d.Removed:
+	case d == nil, !d.Exists, d.Removed:
+		return false
+	case !j.isOwnData(h) && !j.hasUnidentifiedData(h):
 		return false
 	case d.Locked:
 		return h.Loops
