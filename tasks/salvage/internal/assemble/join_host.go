@@ -15,13 +15,14 @@ const comparedRevisions = 16
 
 // anchor is a revision whose entry in the WAL is known, since both have a key and value that occur only once.
 type anchor struct {
-	revision  int64
-	index     uint64
-	followers int // later puts that the WAL has in the same order
+	revision   int64
+	index      uint64
+	followers  int  // later puts that the WAL has in the same order
+	isRepeated bool // an earlier row has the same key and value
 }
 
 // listAnchors returns the anchors from a revision on, the oldest first.
-func listAnchors(rows iter.Seq[pages.Row], span *entries.Span, from int64) (anchors []anchor) {
+func (j *job) listAnchors(rows iter.Seq[pages.Row], span *entries.Span, from int64) (anchors []anchor) {
 	revisions := map[uint64]int64{} // by index; the last revision that matches that entry
 	var reached uint64
 	pending := 0 // the anchors from here on have too few followers yet
@@ -45,13 +46,29 @@ func listAnchors(rows iter.Seq[pages.Row], span *entries.Span, from int64) (anch
 				pending++
 			}
 		}
-		isUnique := first != 0 && span.FindPut(r.Key, r.Value, first+1) == 0
+		isUnique := first != 0 && span.FindPut(r.Key, r.Value, first+1) == 0 && !j.isInOtherSpan(r, span)
 		if isUnique {
-			anchors = append(anchors, anchor{revision: r.Revision, index: first})
+			anchors = append(anchors, anchor{revision: r.Revision, index: first, isRepeated: revisions[first] != 0})
 			revisions[first] = r.Revision
 		}
 	}
 	return slices.DeleteFunc(anchors, func(a anchor) bool { return revisions[a.index] != a.revision })
+}
+
+func (j *job) isInOtherSpan(r pages.Row, span *entries.Span) bool {
+	return slices.ContainsFunc(j.wal.Spans, func(s *entries.Span) bool { return s != span && s.FindPut(r.Key, r.Value, 0) != 0 })
+}
+
+// isConfirmed reports whether more than chance speaks for an anchor. Its row may come from a lost entry with the same
+// key and value. last is the last anchor of the span.
+func (j *job) isConfirmed(a, last anchor, span *entries.Span) bool {
+	switch {
+	case a.isRepeated && j.hasEntriesAfter(span):
+		return false
+	case span != j.wal.Spans[0]:
+		return a.index < last.index
+	}
+	return a.followers > 0 || a.index <= j.findApplied()
 }
 
 // isOutdated reports whether the member's database is intact, but ends before a span begins.
@@ -68,7 +85,7 @@ func (j *job) joinByContent(top *pages.Node, span *entries.Span) *base {
 	compacted := j.findCompacted()
 	rows := untilGap(j.file.Rows(j.file.Prefix(top)...), compacted)
 	root, earliest := j.chooseRoot(span, span.Last())
-	anchors := listAnchors(rows, span, compacted)
+	anchors := j.listAnchors(rows, span, compacted)
 	if n := len(anchors); n > 0 && anchors[n-1].index <= earliest {
 		root, earliest = j.chooseRoot(span, anchors[n-1].index-1)
 	}
@@ -77,8 +94,7 @@ func (j *job) joinByContent(top *pages.Node, span *entries.Span) *base {
 		return nil
 	}
 	for _, a := range anchors {
-		isConfirmed := a.followers > 0 || a.index <= j.findApplied()
-		if a.index <= earliest || !isConfirmed {
+		if a.index <= earliest || !j.isConfirmed(a, anchors[len(anchors)-1], span) {
 			continue
 		}
 		if a.revision > compacted {
@@ -124,6 +140,8 @@ func (j *job) joinByIndex(kind string, s snapshot, span *entries.Span) *base {
 	case !root.IsEmpty && !findBeginning(s.file, span).isAt(root.Top):
 		j.reject(b, "it may lack the rows before revision %d", root.Top.First.Revision)
 	case isAhead, j.hasMember(root) && end.matches(b):
+		// A fragment has too few entries to show that the tree is as new as the index.
+		b.needsWitness = kind == FromDatabase && span.IsFragment && span.Count(entries.Writes, b.index, span.Last()) > 0
 		return b
 	case kind == FromSnapshot:
 		b.needsWitness = true

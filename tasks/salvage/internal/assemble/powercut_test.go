@@ -66,16 +66,12 @@ func TestPowerCuts(t *testing.T) {
 // around that one. The last write, at revision 61, has survived.
 func TestTornEnds(t *testing.T) {
 	writer := beginSmall(t)
-	put := func(key, value string) {
-		writer.must(writer.root.Put(t.Context(), key, value))
-		writer.notePut(key, value, 0)
-	}
 	writer.putMany(30, strings.Repeat("v", 700))
 	backup := writer.save()
 	for i := range 29 {
-		put(fmt.Sprintf("/%s/%d", []string{"last", "lost", "stray"}[i/10], i), fmt.Sprintf("%0700d", i))
+		writer.putPlain(fmt.Sprintf("/%s/%d", []string{"last", "lost", "stray"}[i/10], i), fmt.Sprintf("%0700d", i))
 	}
-	put("/key/25", "newer")
+	writer.putPlain("/key/25", "newer")
 	w, files := writer.stop()
 	w.isWALCut = true
 	wal, _, _ := bytes.Cut(readFile(t, files.WAL[0]), []byte("/lost/"))
@@ -107,6 +103,30 @@ func TestTornEnds(t *testing.T) {
 		if !c.isComplete && !hasBothEnds {
 			t.Errorf("%s: got revision %d and the wrong keys %v, want the last writes of both files", c.name, o.Revision, o.wrong)
 		}
+	}
+}
+
+// TestJoinByChance has a database that ends with a put, and a WAL that has the same put at another moment. The entries
+// with the key /hole and those between them are lost.
+func TestJoinByChance(t *testing.T) {
+	for name, c := range map[string]struct{ inDatabase, onlyInWAL string }{
+		"before and after a hole": {"/a /b /leader /lock", "/c /hole /leader /lock /e /f"},
+		"in and after a hole":     {"/a /b /hole /leader", "/c /hole /leader /e /f"},
+	} {
+		writer := beginSmall(t)
+		for key := range strings.FieldsSeq(c.inDatabase + " " + c.onlyInWAL) {
+			writer.putPlain(key, "same")
+		}
+		w, q := writer.stop()
+		w.isWALCut = true
+		for revision := int64(2 + len(strings.Fields(c.inDatabase))); revision <= w.revision; revision++ {
+			dropRow(revision)(t, q.Database)
+		}
+		wal, hole := readFile(t, q.WAL[0]), []byte("/hole")
+		clear(wal[bytes.Index(wal, hole) : bytes.LastIndex(wal, hole)+len(hole)])
+		writeFile(t, q.WAL[0], wal)
+		o := w.salvage(t, name, q) // it fails for a wrong result that is called complete
+		t.Logf("%s: %s", name, o.Verdict())
 	}
 }
 

@@ -81,7 +81,7 @@ func (j *job) endsEarly(r *result) bool {
 	if r.confirmed == r.revision {
 		return true
 	}
-	hasLostEntries := j.wal.HasDamagedEnd || span.Last() < max(j.wal.Last(), j.findApplied())
+	hasLostEntries := j.hasEntriesAfter(span)
 	next := pages.Row{Position: pages.End}
 	for row := range j.file.Rows(j.file.Nodes...) {
 		if row.Revision <= r.revision || !row.IsPut() {
@@ -93,6 +93,11 @@ func (j *job) endsEarly(r *result) bool {
 		}
 	}
 	return hasLostEntries && !r.hasMissed(next)
+}
+
+// hasEntriesAfter reports whether the WAL or the database's index shows that the member has written past a span.
+func (j *job) hasEntriesAfter(span *entries.Span) bool {
+	return j.wal.HasDamagedEnd || span.Last() < max(j.wal.Last(), j.findApplied())
 }
 
 // lacksPut reports whether no entry of a span can have written a row, even if a lost page has garbled its value.
@@ -133,7 +138,7 @@ func (j *job) findTornRevision(b *base) int64 {
 	if stable == nil || b.index <= stable.Last() {
 		return b.revision
 	}
-	anchors := listAnchors(b.rows, stable, 0)
+	anchors := j.listAnchors(b.rows, stable, 0)
 	if len(anchors) == 0 {
 		return 0
 	}

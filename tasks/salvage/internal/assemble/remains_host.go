@@ -187,7 +187,7 @@ func (m *remains) rate(r pages.Row) int {
 // listJoins returns bases that take more and more from the rows, and less from the WAL. The last one has all rows.
 func (j *job) listJoins(m *remains) (all []*base) {
 	span := m.span
-	anchors := listAnchors(m.rows, span, m.compacted+1)
+	anchors := j.listAnchors(m.rows, span, m.compacted+1)
 	if j.isOutdated(span) {
 		anchors = nil
 	}

@@ -35,10 +35,13 @@ func (w *writer) restart() {
 
 func (w *writer) putMany(count int, value string) {
 	for i := range count {
-		key := fmt.Sprint("/key/", i)
-		w.must(w.root.Put(w.t.Context(), key, value))
-		w.notePut(key, value, 0)
+		w.putPlain(fmt.Sprint("/key/", i), value)
 	}
+}
+
+func (w *writer) putPlain(key, value string) {
+	w.must(w.root.Put(w.t.Context(), key, value))
+	w.notePut(key, value, 0)
 }
 
 // stop returns the request for the member's own files. The WAL loses its first entry, so that a base is needed.
