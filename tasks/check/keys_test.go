@@ -22,7 +22,8 @@ func TestDisagreeingMembers(t *testing.T) {
 		"compacted":         {keydiff.Difference{Undecided: key}, replace, "not known", true, false},
 		"not read":          {keydiff.Difference{Unread: "permission denied"}, replace, "permission denied", true, false},
 		"diverged": {
-			keydiff.Difference{OnlySuspect: key, OnlyKept: key}, replace + ", snapshot_on=b even_if_healthy=true",
+			keydiff.Difference{OnlySuspect: key, OnlyKept: key},
+			replace + ", snapshot_on=b even_if_healthy=true",
 			`b has writes or deletions that a lacks, in 1 key: "/config".`, false, false,
 		},
 	} {
