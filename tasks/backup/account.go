@@ -17,15 +17,16 @@ import (
 type Account struct {
 	sources.List
 
-	places  []engine.BackupPlace
-	copies  []segmentCopy
-	ranges  []segment.Range
-	witness *witness // nil until it is needed
+	places    []engine.BackupPlace
+	copies    []segmentCopy
+	ranges    []segment.Range
+	backups   []Backup
+	witnesses map[string]*witness // those that were read, by the name of a backup or of a last segment
 }
 
 // NewAccount takes the result of ReadPlaces. Backups whose time is far after now are left out.
 func NewAccount(places []Contents, now time.Time) *Account {
-	a := &Account{}
+	a := &Account{witnesses: map[string]*witness{}}
 	var backups []Backup
 	var listed []segment.Range
 	for _, c := range places {
@@ -41,6 +42,7 @@ func NewAccount(places []Contents, now time.Time) *Account {
 	names := lists.Map(a.copies, func(c segmentCopy) segment.Name { return c.Name })
 	a.ranges = append(newHoldings(wanted{}, backups, names, nil).ranges, listed...)
 	a.Breaks = listStoredBreaks(backups).Breaks
+	a.backups = backups
 	a.addBackups(backups, now)
 	a.addRecordedBreaks()
 	a.addRecordings()
@@ -80,6 +82,7 @@ func (a *Account) addBackups(backups []Backup, now time.Time) {
 			ClusterID: b.ClusterID, MemberID: b.MemberID, Begin: b.Taken, End: b.Taken, Revision: b.Revision,
 			Playbook: restorePlaybook, Vars: []string{"snapshot=" + b.Name},
 			Version: b.Version, HasAlarm: b.HasAlarm, LacksV2Keys: b.V2Keys, LacksRevisions: b.MissingRevisions > 0,
+			IsOfOddMember: b.IsOfOddMember(),
 		}
 		if !hasNewer[b.ClusterID] {
 			s.Latest = "snapshot=" + latest
@@ -133,6 +136,7 @@ func (a *Account) addRecordings() {
 		s := *cmp.Or(a.findBackup(r.Bases[len(r.Bases)-1].Name), &sources.Source{Playbook: restorePlaybook})
 		s.Kind, s.Title = sources.Recording, "the continuous backup up to "+r.Until.UTC().Format(time.DateTime)
 		s.ClusterID, s.Begin, s.End, s.Revision = r.ClusterID, r.From, r.Until, r.Last
+		s.IsOfOddMember = !slices.ContainsFunc(r.Bases, isTrusted)
 		s.Vars, s.Latest = []string{"at=" + r.Until.UTC().Format(time.RFC3339Nano)}, "at="+latest
 		hasLater := slices.ContainsFunc(a.ranges, func(other segment.Range) bool { return other.Until.After(r.Until) && other.Last != r.Last })
 		if hasLater {

@@ -15,7 +15,7 @@ import (
 // RangesOf returns what is recorded of one history, by the first revision. A range may have no backup.
 func (a *Account) RangesOf(h sources.History) []segment.Range {
 	ranges := lists.Filter(a.ranges, func(r segment.Range) bool {
-		return a.HistoryOf(sources.Source{ClusterID: r.ClusterID, Begin: r.From}) == h
+		return a.HistoryOf(sources.Source{ClusterID: r.ClusterID, Begin: r.From, End: r.Until}) == h
 	})
 	slices.SortStableFunc(ranges, func(a, b segment.Range) int { return cmp.Compare(a.After, b.After) })
 	return ranges

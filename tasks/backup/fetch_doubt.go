@@ -35,6 +35,8 @@ func (w wanted) objection(b Backup) string {
 		return fmt.Sprintf("backup %s has a time in the future, %s: a clock was or is wrong", b.Name, showTime(b.Taken))
 	case w.isTooNew(b):
 		return fmt.Sprintf("backup %s is from etcd %s, which etcd %s cannot read (to use it, install that minor version on the hosts)", b.Name, b.Version, w.server)
+	case b.IsOfOddMember():
+		return fmt.Sprintf("backup %s is from member %s, whose data has differed from that of other members", b.Name, b.MemberID)
 	}
 	return b.SizeWarning()
 }

@@ -247,10 +247,16 @@ func (h holdings) routeToRevision(r segment.Range, revision int64) route {
 }
 
 // preferReadable leaves out the bases that are too new for the server, if an older one leads to the same revisions.
+// It does the same with the bases from a member whose data has differed.
 func (h holdings) preferReadable(way route) route {
 	readable := lists.Filter(way.bases, h.canRead)
 	if len(readable) == 0 {
 		return way
+	}
+	trusted := lists.Filter(readable, isTrusted)
+	if len(trusted) > 0 && readable[0].IsOfOddMember {
+		way.notes = append(way.notes, fmt.Sprintf("backup %s is from a member whose data has differed, so users and roles are those of the older %s", readable[0].Name, trusted[0].Name))
+		readable = trusted
 	}
 	if best := way.bases[0]; !h.canRead(best) {
 		way.notes = append(way.notes, fmt.Sprintf("etcd %s cannot read backup %s, so users and roles are those of the older %s", h.server, best.Name, readable[0].Name))

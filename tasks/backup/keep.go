@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // listExpired returns the backups that a place does not have to keep once it has stored, newest
@@ -23,7 +24,9 @@ import (
 //     never takes the place of a tried one.
 //   - The same holds for those that lack revisions, or are empty or much smaller: see markSmall. The last good one before
 //     the small ones, and the first of them, stay until the cluster loses most of its keys again.
-//   - Those from before a loss of writes stay until the operator has accepted that loss.
+//   - Those from before a loss of writes stay until the operator has accepted that loss. If the lost data has come
+//     back, that holds for those with the writes in between.
+//   - Those from a member whose data has differed never take the place of good ones.
 //   - Those of the last hour that were stored after the snapshot of stored was taken stay: their runs
 //     may not have ended.
 //   - Those that are newer than stored stay and use up no count. If the clock was wrong at one backup,
@@ -42,6 +45,7 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 	})
 	counted = append(counted, stored)
 	slices.SortFunc(counted, compareAge)
+	markSuspects(counted)
 	markSmall(counted)
 	kept := map[string]bool{stored.Name: true}
 	for _, name := range lastLoss(counted) {
@@ -54,8 +58,12 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 			kept[some[0].Name] = true
 		}
 	}
-	loss := listStoredBreaks(counted).FindLoss(stored.ClusterID)
+	history := listStoredBreaks(counted)
+	loss := history.FindLoss(stored.ClusterID)
 	for _, b := range counted {
+		if b.hasInterimWrites(history) {
+			kept[b.Name] = true
+		}
 		if loss != nil && !b.Taken.After(loss.Time) {
 			kept[b.Name] = true
 		}
@@ -80,6 +88,12 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 		markNewest(kept, counted, p.count, p.begin)
 	}
 	return slices.DeleteFunc(counted, func(b Backup) bool { return kept[b.Name] })
+}
+
+func (b Backup) hasInterimWrites(history sources.List) bool {
+	return slices.ContainsFunc(history.Breaks, func(ended sources.Break) bool {
+		return ended.HasInterimWrites() && ended.HasInInterim(sources.Source{ClusterID: b.ClusterID, Begin: b.Taken})
+	})
 }
 
 // listHalfDeleted returns the records without an object that would have expired if they were complete.

@@ -36,6 +36,7 @@ func List(ctx context.Context, l engine.Look, places []engine.BackupPlace, clust
 	wg.Wait()
 	all := slices.Concat(found...)
 	slices.SortStableFunc(all, compareAge)
+	markSuspects(all)
 	markSmall(all)
 	return all, errors.Join(errs...)
 }

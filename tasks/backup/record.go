@@ -37,6 +37,8 @@ type Record struct {
 	MissingRevisions int64 `json:"missing_revisions,omitempty"`
 	// Breaks says where the cluster has lost writes under this ID. Each record repeats them, so retention cannot hide a loss.
 	Breaks []sources.Break `json:"breaks,omitempty"`
+	// Hashes is the state of the daily comparison of the members. Each record repeats it too.
+	Hashes sources.HashCheck `json:"hashes,omitzero"`
 
 	Snapshot Sum `json:"snapshot"` // as etcd gave it
 	Object   Sum `json:"object"`   // as it is stored
@@ -79,6 +81,7 @@ type Backup struct {
 	// Archived reports that the storage may have to bring the object back before it can be read.
 	Archived bool `json:"archived,omitempty"`
 
+	isSuspect  bool // see markSuspects
 	lostObject bool // it is damaged, since only its record is left
 	isUnread   bool // it counts as damaged only because the storage did not deliver its record
 }

@@ -70,8 +70,20 @@ func listBases(all []Backup, place string) (bases []segment.Base) {
 
 func (b Backup) asBase() segment.Base {
 	base := segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken, Version: b.Version}
-	if len(b.Breaks) > 0 {
-		base.LastBreak = b.Breaks[len(b.Breaks)-1].Time
+	base.IsOfOddMember = b.IsOfOddMember()
+	for _, known := range b.Breaks {
+		end := known.Time
+		if known.Return != nil {
+			end = known.Return.InterimEnd
+		}
+		if end.After(base.LastBreak) {
+			base.LastBreak = end
+		}
+		if known.IsLoss() && known.Revision > b.Revision {
+			base.LostRevision = known.Revision
+		}
 	}
 	return base
 }
+
+func isTrusted(b segment.Base) bool { return !b.IsOfOddMember }

@@ -47,7 +47,7 @@ func markSmall(all []Backup) {
 		all[i].SmallerThan = nil
 		if isMuchSmaller(b.TotalKeys, h.good.TotalKeys) && (b.TotalKeys == 0 || b.Taken.Sub(h.since) < smallFor) {
 			all[i].SmallerThan = &h.good
-		} else if b.MissingRevisions == 0 {
+		} else if b.MissingRevisions == 0 && !b.IsOfOddMember() {
 			h = history{good: Larger{b.Name, b.TotalKeys}}
 		}
 		clusters[cluster] = h
@@ -67,7 +67,9 @@ func lastLoss(all []Backup) []string {
 }
 
 // mayLackKeys reports whether the backup must not take the place of another one.
-func (b Backup) mayLackKeys() bool { return b.SmallerThan != nil || b.MissingRevisions > 0 }
+func (b Backup) mayLackKeys() bool {
+	return b.SmallerThan != nil || b.MissingRevisions > 0 || b.IsOfOddMember()
+}
 
 // SizeWarning says by how much the backup is smaller than the good one before it, or that it lacks revisions; else "".
 func (b Backup) SizeWarning() string {

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
@@ -26,20 +27,30 @@ func checkAcceptance(a storeArgs) error {
 // breaksTimeout keeps the comparison with old backups from costing the new one.
 const breaksTimeout = time.Minute
 
+// addComparisons completes the record of a snapshot that is stored in a destination. It cannot fail.
+func (r *Record) addComparisons(ctx context.Context, l engine.Look, p engine.BackupPlace, acceptLoss string) {
+	listing, cancel := context.WithTimeout(ctx, breaksTimeout)
+	defer cancel()
+	place := readPlace(listing, l, p)
+	r.Breaks = findBreaks(ctx, l, place, *r, acceptLoss)
+	r.Hashes = findHashes(ctx, l, place, *r)
+}
+
 // findBreaks returns the Breaks of a record that is being stored. Without them, a backup of an emptied cluster would hide
 // that the cluster has lost writes.
-func findBreaks(ctx context.Context, l engine.Look, p engine.BackupPlace, r Record, acceptLoss string) []sources.Break {
-	ctx, cancel := context.WithTimeout(ctx, breaksTimeout)
+func findBreaks(ctx context.Context, l engine.Look, place Contents, r Record, acceptLoss string) []sources.Break {
+	ctx, cancel := context.WithTimeout(ctx, breaksTimeout+progress.AtSlowRate(r.Snapshot.Size))
 	defer cancel()
-	account := NewAccount([]Contents{readPlace(ctx, l, p)}, r.Taken)
+	account := NewAccount([]Contents{place}, r.Taken)
 	all := account.Compare(ctx, l, Sighting{ClusterID: r.ClusterID, Revision: r.Revision, Time: r.Taken})
 	accepted, _ := time.Parse(time.RFC3339, acceptLoss) // without a time, nothing is accepted
 	for i, b := range all.Breaks {
 		all.Breaks[i].IsAccepted = b.IsAccepted || !b.Time.After(accepted)
+		all.Breaks[i].MayHaveEnded = false
 	}
 	if loss := all.FindLoss(r.ClusterID); loss != nil && l.Warn != nil {
 		l.Warn("The cluster has lost writes", fmt.Sprintf("It does not continue its history up to %s, so %s keeps the backups from before then. Run %s.",
-			moment{loss.Revision, loss.Time}, p.Name, advice.Inline("check")))
+			moment{loss.Revision, loss.Time}, place.Place.Name, advice.Inline("check")))
 	}
-	return lists.Filter(all.Breaks, func(b sources.Break) bool { return b.ClusterID == r.ClusterID && (b.IsAccepted || b.IsLoss()) })
+	return lists.Filter(all.ListBreaks(r.ClusterID), func(b sources.Break) bool { return b.IsAccepted || !b.IsUnconfirmed })
 }

@@ -26,7 +26,7 @@ var codes = []Code{
 	{"no-quorum", "Half of the voters or more do not serve. The cluster accepts no writes.", "etcdInsufficientMembers"},
 	{"no-leader", "Enough voters run, but they have no leader, or are too slow to answer. The cluster accepts no writes.", "etcdNoLeader"},
 	{"data-went-back", "The cluster serves, but has lost writes that a backup, the continuous backup or the database of a stopped member still has. " +
-		"Its members were started with old data, or without data. The finding stays until you restore the data, or accept the loss.", ""},
+		"Its members were started with old data, or without data. The finding stays until the data is restored or comes back, or you accept the loss.", ""},
 	{"database-damaged", "The leader serves a database that lacks revisions above its compaction, or whose pages do not fit together. It has probably lost keys.", ""},
 	{"data-differs", "Members have different data, so clients read different answers.", ""},
 	{"log-incomplete", "The leader was started with a WAL that had lost entries. Its database is intact, but it may drop new writes, and a new member would receive only part of the data.", ""},
@@ -78,6 +78,8 @@ var codes = []Code{
 	{"timer-off", "A timer of etcdplay is installed, but not active. Its playbook is not run.", ""},
 	{"timer-failed", "The last scheduled run has failed.", ""},
 	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or is from before a downgrade, or there is none.", ""},
+	{"data-returned", "The cluster ran on old or empty data for a time, and has its earlier data again. " +
+		"This is a warning if clients wrote in between, until you accept the loss of those writes.", ""},
 	{"history-changed", "The recorder of an earlier release has seen that the cluster did not continue its recorded history, so writes may be lost.", ""},
 	{"recording-stopped", "A continuous backup has stored nothing for three minutes: its recorder has stopped or lags, or cannot reach the destination.", ""},
 	{"recording-unusable", "The newest segments of a continuous backup cannot be restored, because they have no backup to begin with.", ""},

@@ -460,7 +460,13 @@ func TestDiagnosis(t *testing.T) {
 			},
 			want: "restore-v3 snapshot=night",
 		},
-		"the loss is accepted": {change: func(f *fixture) { f.addBreak(sources.Break{IsAccepted: true}) }},
+		"the lost data has come back": {
+			change: func(f *fixture) {
+				f.addBreak(sources.Break{Return: &sources.Return{Time: now, Proven: 30, InterimEnd: now.Add(-time.Minute), HasWrites: true}})
+			},
+		},
+		"the lost data may have come back": {change: func(f *fixture) { f.addBreak(sources.Break{MayHaveEnded: true}) }, want: "data"},
+		"the loss is accepted":             {change: func(f *fixture) { f.addBreak(sources.Break{IsAccepted: true}) }},
 		"the backup is too new for a program": {
 			members: 1, want: "program a",
 			change: func(f *fixture) {

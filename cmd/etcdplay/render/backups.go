@@ -48,7 +48,7 @@ func BackupRecords(all []backup.Backup) []Record {
 			ClusterID: b.ClusterID, TotalKeys: b.TotalKeys, Version: b.Version, Small: b.SmallerThan != nil, Archived: b.Archived, Server: b.Server,
 			KubernetesFiles: b.HasFiles(), MissingRevisions: b.MissingRevisions,
 		}}
-		if b.State == backup.Damaged || b.SizeWarning() != "" {
+		if b.State == backup.Damaged || b.SizeWarning() != "" || b.IsOfOddMember() {
 			r.Level = "warn"
 		}
 		records = append(records, r)
@@ -99,6 +99,9 @@ func backupState(b backup.Backup) string {
 	}
 	if b.SmallerThan != nil {
 		state += ", small"
+	}
+	if b.IsOfOddMember() {
+		state += ", member differed"
 	}
 	if b.HasFiles() {
 		state += ", with files"

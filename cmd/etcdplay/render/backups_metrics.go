@@ -30,6 +30,12 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 			{"newest_duration_seconds", "How long it took to make the newest good backup.", func(b *backup.Backup) float64 { return b.Seconds }},
 			{"newest_tried", "Whether the newest good backup was verified by a test restore.", func(b *backup.Backup) float64 { return oneIf(b.Trial != nil) }},
 			{"newest_small", "Whether the newest good backup is empty, or much smaller than the one before it.", func(b *backup.Backup) float64 { return oneIf(b.SmallerThan != nil) }},
+			{"members_differ", "Whether a backup has found members with different data, and no later comparison was equal.", func(b *backup.Backup) float64 {
+				return oneIf(backup.MergeHashChecks(x.Backups, b.ClusterID, now).Difference != nil)
+			}},
+			{"members_equal_timestamp_seconds", "When a backup last found the same data on all voters, as Unix time; 0 if none has.", func(b *backup.Backup) float64 {
+				return float64(max(backup.MergeHashChecks(x.Backups, b.ClusterID, now).LastEqual.Unix(), 0))
+			}},
 		} {
 			value := 0.0
 			switch {

@@ -41,6 +41,9 @@ func TestRecording(t *testing.T) {
 		{"large-revisions", sandbox.Options{Members: 1}, deleteManyKeys},
 		{"corrupt-member", sandbox.Options{}, corruptMember},
 		{"emptied", sandbox.Options{}, emptyDisks},
+		{"returned", sandbox.Options{}, returnRecordedData},
+		{"returned-unrecorded", sandbox.Options{Members: 1}, returnUnrecordedData},
+		{"odd-member", sandbox.Options{}, backUpOddMember},
 		{"sound-data", sandbox.Options{Spares: 1}, keepDataSound},
 		{"secured", sandbox.Options{TLS: true, Auth: true}, changeCredentials},
 	} {

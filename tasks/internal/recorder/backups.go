@@ -23,6 +23,8 @@ type backups struct {
 	last      map[string]footing // what the last audit has found, by destination
 	backoff   backoff
 	release   atomic.Pointer[sighting] // nil until the cluster was seen
+	// awaited is a revision at which an audit is due; zero if there is none.
+	awaited atomic.Int64
 }
 
 // sighting is the lowest minor version that the members ran at a time.
@@ -35,6 +37,16 @@ type sighting struct {
 func (b *backups) noteRelease(c *world.Cluster) {
 	now := &sighting{c.LowestRelease(), time.Now()}
 	if before := b.release.Swap(now); before != nil && before.release != now.release {
+		wake(b.audit)
+	}
+}
+
+// noteRevision asks for an audit when the cluster reaches the end of a lost history. If nothing was written in between, the
+// return of the lost data begins no chain, and only a backup can store the proof.
+func (b *backups) noteRevision(revision int64) {
+	awaited := b.awaited.Load()
+	if awaited > 0 && revision >= awaited {
+		b.awaited.Store(0)
 		wake(b.audit)
 	}
 }
@@ -128,6 +140,11 @@ func (b *backups) findNeed(ctx context.Context, p position) (why string, isKnown
 		}
 		if b.isDowngradedSince(*f.base) {
 			return fmt.Sprintf("etcd was downgraded, and cannot read the newest one in %s", v.Name), true
+		}
+		if lost := f.base.LostRevision; lost > p.Last {
+			b.awaited.Store(lost)
+		} else if lost > 0 {
+			return "the cluster has reached the revision that it had lost, so its data may have come back", true
 		}
 		if v.hasRejected(*f.base) {
 			return fmt.Sprintf("the newest revisions in %s depend on a file that is damaged or cannot be read", v.Name), true

@@ -261,6 +261,7 @@ func (f *following) seal(ctx context.Context) error {
 	for _, u := range f.uploaders {
 		wake(u.hasPart)
 	}
+	f.backups.noteRevision(f.stored.Last)
 	if !f.isAudited {
 		f.isAudited = true
 		wake(f.backups.audit)

@@ -14,6 +14,10 @@ type Base struct {
 	Taken     time.Time
 	Version   string    // the oldest etcd that accepts it; "" before etcd 3.6
 	LastBreak time.Time // when the history before its own has ended; zero if none is known
+
+	// LostRevision is the end of a history that the cluster had lost then, if that is above Revision; else zero.
+	LostRevision  int64
+	IsOfOddMember bool // its member's data has differed from that of other members
 }
 
 // Range is a stretch of a chain in which no revision is missing. Everything from its first base to its end can be restored.

@@ -23,10 +23,16 @@ type Break struct {
 	IsAccepted bool `json:"accepted,omitempty"` // the operator has given up the lost writes
 	// IsUnconfirmed says that only the recorder of an earlier release has seen it, which asked a single member.
 	IsUnconfirmed bool `json:"unconfirmed,omitempty"`
+
+	Return *Return `json:"return,omitempty"` // nil unless the lost data has come back
+	// IsEnded says that this break has a Return, or lies in the interim of another. AddBreak sets it.
+	IsEnded bool `json:"ended,omitempty"`
+	// MayHaveEnded says that a return could be neither proved nor ruled out just now. Backup records do not store it.
+	MayHaveEnded bool `json:"may_have_ended,omitempty"`
 }
 
 // IsLoss reports whether writes are lost, and the operator has yet to decide about them.
-func (b Break) IsLoss() bool { return !b.IsAccepted && !b.IsUnconfirmed }
+func (b Break) IsLoss() bool { return !b.IsAccepted && !b.IsUnconfirmed && !b.IsEnded }
 
 // AddBreak returns the list with a break. Recorders, backups and checks each notice the same break, so one whose time
 // overlaps with that of another only narrows that time.
@@ -36,13 +42,27 @@ func (l List) AddBreak(b Break) List {
 		overlaps := known.Time.Before(b.Found) && b.Time.Before(known.Found)
 		return known.ClusterID == b.ClusterID && (overlaps || known.Time.Equal(b.Time))
 	})
+	if i >= 0 && l.Breaks[i].isRepeatedBy(b) {
+		proof := l.Breaks[i].Return
+		b.Revision, b.Time = proof.Revision, proof.Time
+		return l.AddBreak(b)
+	}
 	if i < 0 {
 		l.Breaks = append(l.Breaks, b)
 	} else {
 		l.Breaks[i] = l.Breaks[i].narrow(b)
 	}
 	slices.SortStableFunc(l.Breaks, func(a, b Break) int { return a.Time.Compare(b.Time) })
+	markEnded(l.Breaks)
 	return l
+}
+
+// isRepeatedBy reports whether the other break shows that the cluster has lost the same history again, after its return.
+func (b Break) isRepeatedBy(other Break) bool {
+	if b.Return == nil || !b.Return.Time.After(b.Time) {
+		return false
+	}
+	return !other.Time.After(b.Time) && other.Found.After(b.Return.Time) && other.Found.After(b.Found)
 }
 
 func (b Break) narrow(other Break) Break {
@@ -54,6 +74,8 @@ func (b Break) narrow(other Break) Break {
 	}
 	b.IsAccepted = b.IsAccepted || other.IsAccepted
 	b.IsUnconfirmed = b.IsUnconfirmed && other.IsUnconfirmed
+	b.MayHaveEnded = b.MayHaveEnded || other.MayHaveEnded
+	b.Return = mergeReturns(b.Return, other.Return, b.Revision)
 	return b
 }
 
@@ -79,7 +101,12 @@ func (l List) FindLost(id string) *Source {
 	if loss == nil {
 		return nil
 	}
-	return l.Within(l.HistoryOf(Source{ClusterID: id, Begin: loss.Time})).FindEnd()
+	return l.FindEndBefore(*loss)
+}
+
+// FindEndBefore returns the source that has most of the history which a break has interrupted; nil if there is none.
+func (l List) FindEndBefore(b Break) *Source {
+	return l.Within(l.HistoryOf(Source{ClusterID: b.ClusterID, Begin: b.Time})).FindEnd()
 }
 
 // IsVague reports whether a backup may be from either side of a break. It counts as later, but may have more of the lost writes.

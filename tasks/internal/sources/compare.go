@@ -3,8 +3,6 @@ package sources
 import (
 	"cmp"
 	"fmt"
-
-	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Relation is how the writes of a first source relate to those of a second source.
@@ -120,8 +118,10 @@ func (l List) compareHistories(a, b Source) Comparison {
 	if first.Breaks > second.Breaks {
 		return l.compareHistories(b, a).mirror()
 	}
-	breaks := lists.Filter(l.Breaks, func(k Break) bool { return k.ClusterID == a.ClusterID })
-	end := breaks[first.Breaks]
+	if l.isInterim(first) != l.isInterim(second) { // the return of the earlier data has ended the interim
+		return relate(l.isInterim(second), l.isInterim(first), "")
+	}
+	end := l.findEndOf(first)
 	mostShared := min(end.FoundRevision, end.Revision-1)
 	switch {
 	case !end.IsLoss(), a.Revision == emptyRevision:

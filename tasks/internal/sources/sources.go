@@ -47,6 +47,7 @@ type Source struct {
 	HasAlarm       bool
 	LacksV2Keys    int  // that the cluster had then; also zero if they were not counted
 	LacksRevisions bool // a damaged database has lost them, and probably older keys too
+	IsOfOddMember  bool `json:",omitempty"` // its member's data has differed from that of other members
 }
 
 // MayBeOf reports whether nothing shows that the source is of another cluster than the one with this ID, which may be "".
@@ -56,26 +57,6 @@ func (s Source) MayBeOf(id string) bool { return id == "" || s.ClusterID == "" |
 type List struct {
 	Sources []Source `json:",omitempty"`
 	Breaks  []Break  `json:",omitempty"` // oldest first
-}
-
-// History identifies a sequence of revisions. Only within one does a higher revision mean more writes.
-type History struct {
-	ClusterID string
-	Breaks    int // how many that ID had before it
-}
-
-// HistoryOf returns the history to which a source belongs.
-func (l List) HistoryOf(s Source) History {
-	isEarlier := func(b Break) bool { return b.ClusterID == s.ClusterID && b.Time.Before(s.Begin) }
-	if s.Kind == Members {
-		return l.PresentHistory(s.ClusterID)
-	}
-	return History{s.ClusterID, lists.Count(l.Breaks, isEarlier)}
-}
-
-// PresentHistory returns the history that the members with this cluster ID continue.
-func (l List) PresentHistory(id string) History {
-	return History{id, lists.Count(l.Breaks, func(b Break) bool { return b.ClusterID == id })}
 }
 
 // Filter returns the list with only the sources that fit.
@@ -128,7 +109,7 @@ func continues(s, other Source) bool {
 }
 
 func (l List) preferSound() List {
-	sound := l.Filter(func(s Source) bool { return !s.LacksRevisions })
+	sound := l.Filter(func(s Source) bool { return !s.LacksRevisions && !s.IsOfOddMember })
 	if len(sound.Sources) == 0 {
 		return l
 	}
@@ -165,8 +146,8 @@ func (l List) FindGain(id string, chosen Source) *Gain {
 // Spell returns the variables with which the source's playbook restores it. It says latest only if that is unambiguous.
 func (l List) Spell(s Source) []string {
 	vars := slices.Clone(s.Vars)
-	hasDamaged := slices.ContainsFunc(l.Sources, func(s Source) bool { return s.LacksRevisions })
-	if s.Latest != "" && l.PresentHistory(s.ClusterID).Breaks == 0 && !hasDamaged {
+	hasDamaged := slices.ContainsFunc(l.Sources, func(s Source) bool { return s.LacksRevisions || s.IsOfOddMember })
+	if s.Latest != "" && len(l.ListBreaks(s.ClusterID)) == 0 && !hasDamaged {
 		vars = []string{s.Latest}
 	}
 	return vars

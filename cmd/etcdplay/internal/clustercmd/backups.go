@@ -128,7 +128,7 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 	}
 	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
 	next := "No good backup was found. To take a backup: " + selectionOf(ui, inv, cluster.Name).Command("run", "backup")
-	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SizeWarning() != "" }), time.Now()); newest != nil {
+	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SizeWarning() != "" || b.IsOfOddMember() }), time.Now()); newest != nil {
 		name := "latest"
 		if newest.Trial == nil { // a restore takes it only by its name
 			name = newest.Name

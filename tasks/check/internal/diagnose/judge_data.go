@@ -14,6 +14,7 @@ func (j *judge) judgeData() {
 		j.judgeDiverged(diverged)
 		return
 	}
+	j.judgeStoredDifference()
 	j.judgeLostWrites()
 	d := j.Data
 	if d == nil {

@@ -20,6 +20,7 @@ func (j *judge) judgeHistory() {
 	j.judgeOrigin()
 	j.judgeLeaderWAL()
 	j.judgeUnconfirmedBreaks()
+	j.judgeReturns()
 	for _, s := range j.steps.Select(nil, recovery.Recover, recovery.Restore) {
 		m := s.On[0]
 		if !j.state.IsAhead(m) {
@@ -31,7 +32,7 @@ func (j *judge) judgeHistory() {
 			p.Break = cmp.Or(p.Break, &sources.Break{Time: p.Source.End})
 		}
 		f := j.add(Critical, "data-went-back", wholeCluster, p)
-		if p.Break != nil && j.Sources.IsVague(*p.Break) {
+		if p.Break != nil && (p.Break.MayHaveEnded || j.Sources.IsVague(*p.Break)) {
 			s.Doubt = cmp.Or(s.Doubt, recovery.Older)
 			f.require(NeedData)
 		}
@@ -42,9 +43,27 @@ func (j *judge) judgeHistory() {
 // judgeUnconfirmedBreaks only warns, because for earlier releases a new backup has accepted a loss.
 func (j *judge) judgeUnconfirmedBreaks() {
 	for _, b := range slices.Backward(j.Sources.Breaks) {
-		if b.ClusterID == j.ID && b.IsUnconfirmed && !b.IsAccepted {
+		if b.ClusterID == j.ID && b.IsUnconfirmed && !b.IsAccepted && !b.IsEnded {
 			j.add(Warning, "history-changed", wholeCluster, HistoryChanged{b})
 			return
+		}
+	}
+}
+
+// judgeReturns is for breaks that have ended. A proof with the time of this check is not stored in any backup.
+func (j *judge) judgeReturns() {
+	for _, b := range j.Sources.ListBreaks(j.ID) {
+		isUnstored := b.Return != nil && b.Return.Time.Equal(j.Now)
+		level := Note
+		if b.HasInterimWrites() {
+			level = Warning
+		} else if !isUnstored {
+			continue
+		}
+		hasWrites := func(s sources.Source) bool { return b.HasInInterim(s) && !s.IsEmpty() }
+		f := j.add(level, "data-returned", wholeCluster, DataReturned{Break: b, Interim: j.Sources.Filter(hasWrites).FindEnd()})
+		if isUnstored {
+			f.show(j.newRemedy(LosesNothing, "backup"))
 		}
 	}
 }

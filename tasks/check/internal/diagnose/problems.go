@@ -150,6 +150,11 @@ type (
 	DatabaseUnread struct{}
 	// HistoryChanged is a break that only the recorder of an earlier release has seen.
 	HistoryChanged struct{ sources.Break }
+	// DataReturned is a break that has ended.
+	DataReturned struct {
+		sources.Break
+		Interim *sources.Source // the last one with writes from in between; nil if there is none
+	}
 	// DataWentBack is a cluster with fewer writes than a source, or than the database on a host.
 	DataWentBack struct {
 		Source   *sources.Source

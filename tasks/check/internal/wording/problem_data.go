@@ -48,6 +48,10 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
 	case diagnose.DataWentBack:
 		return w.describeLoss(p)
+	case diagnose.DataReturned:
+		return w.describeReturn(p)
+	case diagnose.DataDiffered:
+		return w.describeStoredDifference(f.About, p)
 	case diagnose.SkipsWrites:
 		return say(fmt.Sprintf("%s drops new writes: its WAL has lost its end, so its raft index is %d, while its database is at index %d.",
 			f.About, w.Database.Committed, w.Database.Applied), "Rebuild the cluster from its current data.")
@@ -89,6 +93,12 @@ func (w Writer) describeLoss(p diagnose.DataWentBack) *Text {
 	cause := fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, newer, p.Revision)
 	if revision >= p.Revision {
 		cause = fmt.Sprintf("The cluster has lost writes: it does not continue %s, which has revision %d.", newer, p.Revision)
+	}
+	if p.Break != nil && p.Break.MayHaveEnded {
+		return say(fmt.Sprintf("The cluster had lost the writes of %s, which has revision %d. They may have come back, but that could not be proved: "+
+			"the cluster has compacted that revision, or the source could not be read or decrypted in time.", newer, p.Revision),
+			"Take a backup on a machine that can decrypt backups, because a backup has more time for the proof. If this finding stays, check your keys. "+
+				"If nothing is missing, "+prose.List(givingUp)+". Otherwise restore the cluster from that data.")
 	}
 	if p.Break != nil && w.Sources.IsVague(*p.Break) {
 		cause += " Later backups may also be from before the loss; `" + w.Command("backups") + "` lists them."

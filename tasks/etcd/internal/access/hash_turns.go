@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 
 // While a member computes HashKV, it cannot commit to its database, so it soon answers no client. It still takes part in
 // raft. If all members read gigabytes from their disks at once, nobody serves for that long. So they take turns.
+
+// endlessTurn lets no member begin before the one before it has answered or failed.
+const endlessTurn time.Duration = math.MaxInt64
 
 // findTurn returns how long a member may hash before the next one begins; zero for a small database. All have begun
 // when half of the time is over, so a member that hangs does not cost the hashes of the others.

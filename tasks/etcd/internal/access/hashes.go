@@ -130,6 +130,9 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 		if try == lastTry { // compactions come faster than the turns
 			turn = 0
 		}
+		if a.HashesOneByOne {
+			turn = endlessTurn
+		}
 		answers := askInTurns(voters, turn, func(m world.Member) answer {
 			got, latest, err := a.hashMember(limited, m, h.Revision, try > 1)
 			return answer{m.ID, got, latest, err}

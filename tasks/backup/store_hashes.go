@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
+)
+
+// This file compares the members' data once a day. It is part of etcd_backup_store, so that copies of the playbook do it too.
+
+// MergeHashChecks returns what the backups with a cluster ID know of the members' hashes. It ignores times far after now.
+func MergeHashChecks(all []Backup, clusterID string, now time.Time) (merged sources.HashCheck) {
+	for _, b := range all {
+		if b.ClusterID == clusterID && b.Hashes.Attempted.Sub(now) < maxAhead {
+			merged = merged.Merge(b.Hashes)
+		}
+	}
+	return merged
+}
+
+// runHashes lets all backup destinations of a run share one comparison.
+type runHashes struct {
+	sync.Mutex
+	run   string
+	check sources.HashCheck
+}
+
+// findHashes returns the Hashes of a record that is being stored in a destination. A failed comparison is only a warning.
+func findHashes(ctx context.Context, l engine.Look, place Contents, r Record) sources.HashCheck {
+	known := MergeHashChecks(place.Backups, r.ClusterID, time.Now())
+	shared := memo.Shared[runHashes](l.Kept)
+	shared.Lock()
+	defer shared.Unlock()
+	if shared.run != r.Name {
+		shared.run = r.Name
+		shared.check = updateHashes(ctx, l, r.ClusterID, known)
+	}
+	return known.Merge(shared.check)
+}
+
+// hashSetupTimeout limits the wait for the cluster, and for the records in the other backup destinations.
+const hashSetupTimeout = 10 * time.Second
+
+func updateHashes(ctx context.Context, l engine.Look, clusterID string, known sources.HashCheck) sources.HashCheck {
+	now := time.Now().UTC()
+	if known.IsRecent(now) && known.Difference == nil {
+		return known
+	}
+	limited, cancel := context.WithTimeout(ctx, hashSetupTimeout)
+	defer cancel()
+	s, err := etcd.OpenSession(limited, l)
+	if err != nil || s.Cluster.ID != clusterID { // a backup needs no quorum, but a comparison does
+		return known
+	}
+	voters := lists.Filter(s.Cluster.Members, func(m world.Member) bool { return !m.Learner })
+	ids := slices.Sorted(slices.Values(lists.Map(voters, func(m world.Member) string { return m.ID })))
+	if len(l.Cluster.Backups) > 1 && isHashDue(known, ids, now) {
+		all, _ := List(limited, l, l.Cluster.Backups, l.Cluster.Name) // the task of a failed destination reports the error
+		known = known.Merge(MergeHashChecks(all, clusterID, now))
+	}
+	if isHashDue(known, ids, now) {
+		l.Say("comparing the data of the members, one at a time")
+		found := newHashCheck(s.CompareData(ctx), ids, now)
+		if found.LastEqual.IsZero() && found.Difference == nil && l.Warn != nil {
+			l.Warn("The data of the members was not compared",
+				"Not all voters returned a hash of the same revision and compaction. The backup is not affected. To compare now, run "+advice.Inline("check", "--hash")+".")
+		}
+		known = known.Merge(found)
+	}
+	warnOfDifference(l, s.Cluster, known.Difference)
+	return known
+}
+
+// isHashDue allows a second comparison on one day only if members were replaced after a difference.
+func isHashDue(known sources.HashCheck, voters []string, now time.Time) bool {
+	if known.Difference != nil {
+		return !known.IsRecent(now) || !slices.Equal(known.Voters, voters)
+	}
+	return len(voters) > 1 && !known.IsRecent(now)
+}
+
+// newHashCheck takes a comparison, which is nil if it was interrupted.
+func newHashCheck(c *etcd.Comparison, voters []string, now time.Time) sources.HashCheck {
+	check := sources.HashCheck{Attempted: now, Voters: voters}
+	switch {
+	case c == nil:
+	case len(c.Different) > 0:
+		check.Difference = &sources.HashDifference{Time: now, Revision: c.Revision, Members: c.Different, HasMajority: true}
+	case !c.Equal:
+		check.Difference = &sources.HashDifference{Time: now, Revision: c.Revision, Members: voters}
+	case len(c.Missing) == 0:
+		check.LastEqual = now
+	}
+	return check
+}
+
+func warnOfDifference(l engine.Look, c world.Cluster, d *sources.HashDifference) {
+	if d == nil || l.Warn == nil {
+		return
+	}
+	names := lists.Map(d.Members, func(id string) string {
+		if m := c.Member(id); m != nil {
+			return c.UniqueLabel(*m)
+		}
+		return id
+	})
+	l.Warn("The members have different data", fmt.Sprintf("Their hashes differed at %s, so a backup from %s does not replace a good backup. Run %s.",
+		moment{d.Revision, d.Time}, prose.List(names), advice.Inline("repair")))
+}
+
+// markSuspects sets isSuspect for the backups that were taken from a member between the last equal comparison and the one
+// in which that member differed. all is sorted, newest first.
+func markSuspects(all []Backup) {
+	type member struct{ cluster, clusterID, id string }
+	lastEqual := map[member]time.Time{}
+	for i, b := range all {
+		since := lastEqual[member{b.Cluster, b.ClusterID, b.MemberID}]
+		all[i].isSuspect = !since.IsZero() && b.Taken.After(since)
+		if d := b.Hashes.Difference; d != nil {
+			for _, id := range d.Members {
+				lastEqual[member{b.Cluster, b.ClusterID, id}] = b.Hashes.LastEqual
+			}
+		}
+	}
+}
+
+// IsOfOddMember reports whether the backup is from a member whose data has differed from that of other members.
+func (b Backup) IsOfOddMember() bool { return b.isSuspect || b.Hashes.Suspects(b.MemberID) }
