@@ -19,11 +19,11 @@ func (w Writer) describeReturn(p diagnose.DataReturned) *Text {
 	if p.Interim == nil {
 		return say(cause, cure)
 	}
-	source := []string{"--from", p.Interim.Name}
+	diff := w.Command("keys", "diff", "--from", p.Interim.Name)
 	if !p.Interim.End.Equal(p.Interim.Begin) {
-		source = []string{"--at", p.Interim.End.UTC().Format(time.RFC3339Nano)}
+		diff = w.Command("keys", "diff", "--at", p.Interim.End.UTC().Format(time.RFC3339Nano))
 	}
-	return say(cause, "Compare the cluster with "+p.Interim.Title+": `"+w.Command("keys", "diff", source[0], source[1])+"`. The playbook restore-keys copies keys from there. "+cure)
+	return say(cause, "Compare the cluster with "+p.Interim.Title+": `"+diff+"`. The playbook restore-keys copies keys from there. "+cure)
 }
 
 func (w Writer) describeStoredDifference(about string, p diagnose.DataDiffered) *Text {
