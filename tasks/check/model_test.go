@@ -123,7 +123,7 @@ func nameModelSource(r diagnose.Remedy) string {
 // TestChoiceOfSourceInModel judges outages after made-up histories with elections, forks, rollbacks and returns.
 func TestChoiceOfSourceInModel(t *testing.T) {
 	seen := map[string]int{}
-	seeds := []uint64{2965, 10874} // rare forks, whose loss a difference of indexes or revisions would count too low
+	seeds := []uint64{2965, 10874, 12631} // rare forks, whose loss a difference of indexes or revisions would count too low
 	for seed := range *modelSeeds {
 		seeds = append(seeds, seed)
 	}

@@ -155,6 +155,8 @@ func compareRevisions(a, b Source) Comparison {
 		return order(a.Revision, b.Revision)
 	case hasIndexes && a.Revision-b.Revision > entries: // an entry raises the revision by one at most
 		return unknown("the same raft entries have led to different revisions")
+	case b.WAL == nil && a.Revision-a.countUncommitted() < b.Revision:
+		return unknown("the last entries of the salvage may never have been committed")
 	case hasGoneBack(b, a):
 		return unknown("the member went back to older data after the backup was taken from it")
 	case b.Kind == Backup && a.isStored() && b.End.After(a.End):

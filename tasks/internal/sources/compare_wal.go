@@ -173,7 +173,15 @@ func (s Source) CountOverruled(by *WAL) int64 {
 	if isKept || !isOverruled(s.WAL, by, last) {
 		return 0
 	}
-	return int64(last - s.WAL.Commit)
+	return s.countUncommitted()
+}
+
+// countUncommitted returns how many revisions of the source may come from entries that its WAL does not show as committed.
+func (s Source) countUncommitted() int64 {
+	if s.WAL == nil {
+		return 0
+	}
+	return max(int64(s.findLastWrite())-int64(s.WAL.Commit), 0)
 }
 
 // hasGoneBack reports whether a member's data ends before a backup that was taken from the same member.
