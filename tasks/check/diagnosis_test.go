@@ -399,10 +399,10 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"the member that is down has more": {
 			change: func(f *fixture) { setProgress(f.fail(1), 120, 70) },
-			want:   "restore-v3 snapshot=/var/lib/etcd/member/snap/db snapshot_on=b snapshot_from_data_dir=true even_if_healthy=true",
+			want:   "data",
 		},
 		"it has more, and can catch up": {change: func(f *fixture) { setProgress(f.fail(1), 100, 70) }, want: "start-member hosts=b"},
-		"the backup has more":           {change: func(f *fixture) { f.addBackup(70) }, want: "restore-v3 snapshot=night even_if_healthy=true"},
+		"the backup has more":           {change: func(f *fixture) { f.addBackup(70) }, want: "data"},
 
 		"a power cut":              {change: func(f *fixture) { f.cutPower() }, want: "start-member hosts=a,b,c"},
 		"a power cut, one damaged": {change: func(f *fixture) { damage(f.cutPower()[1]) }, want: "start-member hosts=a,c"},
@@ -448,7 +448,7 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"the recorder has seen writes after the survey": {change: func(f *fixture) { f.addBackup(30); f.addRecording("night", 70000) }},
 		"an emptied cluster has passed its old revision": {
-			change: func(f *fixture) { f.addBreak(sources.Break{}) }, want: "restore-v3 snapshot=night even_if_healthy=true",
+			change: func(f *fixture) { f.addBreak(sources.Break{}) }, want: "data",
 		},
 		"an emptied cluster has lost its quorum too": {
 			change: func(f *fixture) {

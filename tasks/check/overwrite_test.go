@@ -27,7 +27,7 @@ func TestCostOfStart(t *testing.T) {
 		"diverged, at a new address":   {move, lineage.Diverged, "", false},
 		"diverged, and damaged":        {func(f *fixture) { damage(f.fail(1)) }, lineage.Diverged, "", false},
 		"diverged, with fewer entries": {func(f *fixture) { setProgress(f.fail(1), 90, 70) }, lineage.Diverged, "", false},
-		"the cluster went back":        {func(f *fixture) { setProgress(f.fail(1), 120, 70) }, lineage.Diverged, "restore-v3", false},
+		"the cluster went back":        {func(f *fixture) { setProgress(f.fail(1), 120, 70) }, lineage.Diverged, "", false},
 	} {
 		f := withData(3)
 		c.change(&f)

@@ -76,3 +76,31 @@ func TestSourcesInOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestServingClusterIsLeftToPerson(t *testing.T) {
+	for want, change := range map[string]func(f *fixture){
+		"snapshot=night": func(f *fixture) { f.addBackup(70) },
+		"snapshot=/var/lib/etcd/member/snap/db snapshot_on=b snapshot_from_data_dir=true": func(f *fixture) { setProgress(f.fail(1), 120, 70) },
+	} {
+		f := withData(3)
+		change(&f)
+		offered := judge(f.Facts).Findings[0].Remedies[0]
+		if !offered.Manual || strings.Join(offered.Vars, " ") != want+" even_if_healthy=true" {
+			t.Errorf("got %+v, want a manual restore with %s", offered, want)
+		}
+	}
+}
+
+func TestBackupOfOddMemberIsNamed(t *testing.T) {
+	f := withData(3)
+	for _, d := range f.cutPower() {
+		damage(d)
+	}
+	f.addBackup(30)
+	odd := f.Sources.Sources[0]
+	odd.Name, odd.Title, odd.Revision, odd.IsOfOddMember = "odd", "the odd backup", 45, true
+	f.Sources.Sources = append(f.Sources.Sources, odd)
+	if cost := firstRemedy(f).Cost; !strings.Contains(cost, "Later writes are in the odd backup (revision 45)") {
+		t.Errorf("got %q, want the backup that was passed over", cost)
+	}
+}

@@ -86,6 +86,8 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 			if choice, err = d.undecidable(ctx); err != nil {
 				return err
 			}
+			// A cluster that serves on older data may have been written to since.
+			choice = choice || f.Code == "data-went-back"
 			// Only a person knows whether clients use a second cluster that serves.
 			choice = choice || d.isSplitOff(f) || f.Code == "stray-etcd" && slices.ContainsFunc(d.faults, func(o Fault) bool { return o.Kind == "second-cluster" })
 		}

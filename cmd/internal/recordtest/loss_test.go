@@ -43,7 +43,11 @@ func emptyDisks(c *cluster) {
 	if !strings.Contains(strings.Join(strings.Fields(plan), " "), "has writes that the cluster has lost") {
 		c.t.Errorf("the plan for the emptied data does not name the recording:\n%s", plan)
 	}
-	repaired := c.etcdplay("repair", "--yes", "--confirm", "replace the living cluster", "--confirm", fmt.Sprint("use revision ", reached))
+	answers := []string{"--yes", "--confirm", "replace the living cluster", "--confirm", fmt.Sprint("use revision ", reached)}
+	advised, _ := c.try(append([]string{"repair"}, answers...)...)
+	c.expectLoss(true) // both sides have writes, so repair chooses neither
+	restore := strings.Fields(regexp.MustCompile(`run restore-v3 .*`).FindString(advised))
+	repaired := c.etcdplay(append(restore, answers...)...)
 	if regexp.MustCompile(`lost_revisions += \d`).MatchString(repaired) {
 		c.t.Errorf("revisions of two histories were subtracted:\n%s", repaired)
 	}

@@ -24,7 +24,6 @@ func (r Relation) String() string {
 type Evidence struct {
 	History List           // only its breaks are used
 	Keys    *KeyDifference // nil unless all keys of both sources were compared
-	Past    Past
 }
 
 // KeyDifference is the result of comparing all keys of two sources.
@@ -32,16 +31,6 @@ type KeyDifference struct {
 	// OnlyFirst and OnlySecond are the writes that one source has, and that the other has neither kept nor overwritten.
 	OnlyFirst, OnlySecond Writes
 }
-
-// Past says what the source with the higher revision had at the last revision of the other source. The proof is a hash
-// of the same revision and compaction, or the write of that revision.
-type Past int
-
-const (
-	PastNotCompared Past = iota
-	PastAgrees
-	PastDiffers
-)
 
 // Writes describes what only one of two sources has. It never has values. Its figures are zero where the evidence has none.
 type Writes struct {
@@ -78,10 +67,6 @@ func Compare(a, b Source, e Evidence) Comparison {
 		return unknown("they are not known to be from the same cluster")
 	case a.LacksRevisions || b.LacksRevisions:
 		return unknown("a damaged database has lost revisions")
-	case e.Past == PastAgrees:
-		return order(a.Revision, b.Revision)
-	case e.Past == PastDiffers:
-		return divergeAt(min(a.Revision, b.Revision))
 	case a.Revision == b.Revision && a.KeysHash != "" && a.KeysHash == b.KeysHash:
 		return Comparison{Relation: Equal}
 	case e.History.HistoryOf(a) != e.History.HistoryOf(b):

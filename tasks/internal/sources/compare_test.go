@@ -27,8 +27,6 @@ func TestCompare(t *testing.T) {
 		"a term was used twice":  {a: member(1, 2, 3), b: member(1, 4), want: Diverged},
 		"other values":           {a: Source{Revision: 5, KeysHash: "a"}, b: Source{Revision: 5, KeysHash: "b"}, want: Diverged},
 		"a member has lost data": {a: high, b: low, want: Unknown},
-		"the past agrees":        {a: high, b: low, e: Evidence{Past: PastAgrees}, want: Contains},
-		"the past differs":       {a: high, b: low, e: Evidence{Past: PastDiffers}, want: Diverged},
 		"each has own keys":      {a: high, b: low, e: Evidence{Keys: &KeyDifference{OnlyFirst: Writes{Keys: 1}, OnlySecond: Writes{Keys: 1}}}, want: Diverged},
 		"another cluster":        {a: Source{ClusterID: "1", Revision: 9}, b: Source{ClusterID: "2", Revision: 5}, want: Unknown},
 		"revisions are missing":  {a: Source{Revision: 9, LacksRevisions: true}, b: low, want: Unknown},

@@ -31,9 +31,15 @@ func (j *judge) judgeHistory() {
 			p.Source = j.findSource()
 			p.Break = cmp.Or(p.Break, &sources.Break{Time: p.Source.End})
 		}
+		revision, _ := j.Progress()
+		p.MayHaveOwnWrites = !sources.Source{Revision: revision}.IsEmpty()
 		f := j.add(Critical, "data-went-back", wholeCluster, p)
 		if p.Break != nil && (p.Break.MayHaveEnded || j.Sources.IsVague(*p.Break)) {
 			s.Doubt = cmp.Or(s.Doubt, recovery.Older)
+			f.require(NeedData)
+		}
+		if p.MayHaveOwnWrites && s.Doubt == recovery.Shown {
+			s.Doubt = recovery.Rival
 			f.require(NeedData)
 		}
 		j.offerSteps(f, []recovery.Step{s})

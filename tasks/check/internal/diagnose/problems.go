@@ -157,6 +157,9 @@ type (
 	}
 	// DataWentBack is a cluster with fewer writes than a source, or than the database on a host.
 	DataWentBack struct {
+		// MayHaveOwnWrites holds unless the cluster is empty, since nothing shows at which revision it has gone on.
+		MayHaveOwnWrites bool
+
 		Source   *sources.Source
 		Break    *sources.Break // nil if only the host shows the loss
 		Host     string

@@ -103,6 +103,10 @@ func (w Writer) describeLoss(p diagnose.DataWentBack) *Text {
 	if p.Break != nil && w.Sources.IsVague(*p.Break) {
 		cause += " Later backups may also be from before the loss; `" + w.Command("backups") + "` lists them."
 	}
+	if p.MayHaveOwnWrites {
+		return say(cause+" The cluster may also have later writes that only it has.",
+			"Decide which writes to keep."+w.adviseComparison(p.Source)+" To keep the cluster's data, "+prose.List(givingUp)+". Otherwise restore the cluster.")
+	}
 	return say(cause, "Restore the cluster from that data. If the cluster was rolled back on purpose, "+prose.List(givingUp)+".")
 }
 

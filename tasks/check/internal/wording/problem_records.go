@@ -2,9 +2,11 @@ package wording
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
 
 // This file describes what the records of backups say about the cluster's past.
@@ -16,14 +18,20 @@ func (w Writer) describeReturn(p diagnose.DataReturned) *Text {
 	}
 	cause += " It may lack what clients wrote in between, so retention keeps the backups and segments of that time."
 	cure := "If you do not need those writes, " + w.describeAcceptance(p.Break) + "."
-	if p.Interim == nil {
-		return say(cause, cure)
+	return say(cause, strings.TrimSpace(w.adviseComparison(p.Interim)+" "+cure))
+}
+
+// adviseComparison returns sentences that follow another one, and say how to see and copy the keys of a backup or a
+// recording. It returns "" for nil.
+func (w Writer) adviseComparison(s *sources.Source) string {
+	if s == nil {
+		return ""
 	}
-	diff := w.Command("keys", "diff", "--from", p.Interim.Name)
-	if !p.Interim.End.Equal(p.Interim.Begin) {
-		diff = w.Command("keys", "diff", "--at", p.Interim.End.UTC().Format(time.RFC3339Nano))
+	diff := w.Command("keys", "diff", "--from", s.Name)
+	if !s.End.Equal(s.Begin) {
+		diff = w.Command("keys", "diff", "--at", s.End.UTC().Format(time.RFC3339Nano))
 	}
-	return say(cause, "Compare the cluster with "+p.Interim.Title+": `"+diff+"`. The playbook restore-keys copies keys from there. "+cure)
+	return " Compare the cluster with " + s.Title + ": `" + diff + "`. The playbook restore-keys copies keys from there."
 }
 
 func (w Writer) describeStoredDifference(about string, p diagnose.DataDiffered) *Text {
