@@ -46,6 +46,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if !errors.Is(err, errAborted) && !w.closeDespite(ctx, err) {
 		return m.finish(nil, err)
 	}
+	m.endNote(ctx, string(RunAborted))
 	now := m.env.now()
 	exposed := m.exposure.End(now)
 	noQuorum := m.past.Outage + m.exposure.Outage.End(now) // before past is read again, and includes this process

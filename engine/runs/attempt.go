@@ -180,6 +180,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	guarded := time.Now()
+	if x.isChange() && !x.t.Type.Independent {
+		x.leaveNote(ctx, x.past.Head.TakesOver)
+	}
 	if err := x.recordIntent(state, verdict, budget); err != nil {
 		return cty.NilVal, err
 	}

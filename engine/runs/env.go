@@ -89,6 +89,9 @@ type RunOptions struct {
 	PlanFile  []byte
 	PlanHash  string
 	Approvals []Approval
+	// TakesOver has the IDs of unfinished runs whose job this run finishes or undoes. The hosts record that at its first
+	// change, and those runs can then no longer be resumed.
+	TakesOver []string
 	// Scrub, if not nil, is applied to every text and event besides the values
 	// that the engine itself finds to be sensitive.
 	Scrub *Scrubber

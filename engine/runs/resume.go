@@ -45,6 +45,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if err != nil {
 		return nil, func() {}, over(err)
 	}
+	m.openNotes(ctx)
 	m.dir = r.Dir
 	j, payloads, repair, err := journal.Open(r.Dir)
 	if err != nil {

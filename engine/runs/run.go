@@ -60,6 +60,7 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 	if err != nil {
 		return func() {}, err
 	}
+	r.openNotes(ctx)
 	if len(opts.Approvals) > 0 {
 		if err := r.refuseSecondUse(ctx); err != nil {
 			return lock.Release, err
@@ -94,6 +95,9 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 	head.PlanHash, head.Approvals = opts.PlanHash, opts.Approvals
 	head.ConfirmsLosses, head.Losses = true, r.past.Head.Losses
 	head.RemovesAsFailed = r.past.Head.RemovesAsFailed
+	head.TakesOver = opts.TakesOver
+	r.past.Head.TakesOver = opts.TakesOver
+	r.past.Head.Invocation.Playbook = inv.Playbook
 	r.journal.Mirror = r.env.Fleet.Mirror
 	if head.Fleet, head.Mirrored = r.env.Fleet.ID, r.env.Fleet.Mirror != nil; head.Mirrored {
 		for i := range head.Inputs {

@@ -51,6 +51,7 @@ type runner struct {
 	past             *history.State // from the lines of earlier processes
 	skipsHooks       bool
 	hooks            hookRuns
+	notes            runNotes
 	confirming       sync.Mutex // the rounds of a parallel task ask about a loss only once
 	first            sync.Map   // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
@@ -274,11 +275,15 @@ func (r *runner) run(ctx context.Context) Outcome {
 		// as ended.
 		var releasing sync.WaitGroup
 		releasing.Go(func() { lease.Release(r.env.Lease) })
+		releasing.Go(func() { r.endNote(ctx, string(RunOK)) })
 		defer releasing.Wait()
 		outs, err = w.evalOutputs(s)
 	}
 	if ctx.Err() == nil && err == nil {
 		r.surveySince(ctx, r.quietSince(), engine.SkipSilent)
+	}
+	if err != nil && r.past.WayBack.State == history.WayBackDone {
+		r.endNote(ctx, lease.RolledBack)
 	}
 	r.isDown = err != nil && r.isLeftDown(ctx)
 	return r.finish(outs, err)

@@ -105,6 +105,15 @@ func (h *host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 	return lease.Swap(ctx, dir, old, claim)
 }
 
+// ExchangeNotes uses the same run notes as an engine that connects to this machine over SSH as the same user.
+func (h *host) ExchangeNotes(ctx context.Context, changes map[string]string) ([]string, error) {
+	dir, err := lease.NotesDir()
+	if err != nil {
+		return nil, err
+	}
+	return lease.ExchangeNotes(ctx, dir, changes)
+}
+
 func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", addr)

@@ -167,6 +167,14 @@ func (h *host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 	return lease.Swap(ctx, filepath.Join(h.dir, leasesDir, h.name), old, claim)
 }
 
+// ExchangeNotes keeps the run notes beside the lease.
+func (h *host) ExchangeNotes(ctx context.Context, changes map[string]string) ([]string, error) {
+	if err := h.checkOn(ctx); err != nil {
+		return nil, err
+	}
+	return lease.ExchangeNotes(ctx, filepath.Join(h.dir, leasesDir, h.name, "notes"), changes)
+}
+
 // Dial connects from this process: the hosts of a sandbox share its network.
 func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err := h.checkOn(ctx); err != nil {

@@ -305,6 +305,31 @@ lease() {
 	printf '%s %s %s\n%s\n' "$s" "$b" "$u" "$c"
 }
 
+# notes [NAME LINE]…: stores each run note, or removes it if LINE is empty. Then prints
+# all notes, each after a heading of head. Without arguments, it creates nothing.
+notes() {
+	[ $# = 0 ] || [ -d "$E/notes" ] || mkdir -p -- "$E/notes" || exit 120
+	! absent "$E/notes" || return 0
+	enter "$E/notes"
+	n=$# r=0
+	while [ $# -gt 1 ]; do
+		if [ -z "$2" ]; then
+			rm -f -- "$1" || r=120
+		elif ! { printf '%s\n' "$2" >".$1" && sync ".$1" && mv -T -- ".$1" "$1"; }; then
+			rm -f -- ".$1"
+			r=120
+		fi
+		shift 2
+	done
+	[ "$n" = 0 ] || sync . || r=120
+	set +f
+	for p in ./*; do
+		[ ! -f "$p" ] || [ -L "$p" ] || set -- "$@" "$p"
+	done
+	head -c 16384 /dev/null "$@"
+	return "$r"
+}
+
 # Programs.
 
 # found FOLDER PROGRAM: fails if there is no such program, as seen from the folder.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/internal/lease"
 )
 
 var _ conn.Leaser = (*Host)(nil)
@@ -34,4 +35,30 @@ func (h *Host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 	boot, uptime, _ := strings.Cut(clock, " ")
 	l, err := conn.ParseLease(word == "swapped", boot, uptime, line)
 	return l, h.wrapError("run lock", "", err)
+}
+
+// ExchangeNotes stores each line of changes as a run note with that name, or removes the note if the line is empty. It
+// returns all notes of the host afterwards. They are files beside the host's epoch, and survive a reboot.
+func (h *Host) ExchangeNotes(ctx context.Context, changes map[string]string) ([]string, error) {
+	if err := lease.CheckNotes(changes); err != nil {
+		return nil, h.wrapError("run notes", "", err)
+	}
+	script := []string{"notes"}
+	for name, line := range changes {
+		script = append(script, quote(name, line))
+	}
+	a, err := h.runReadOnly(ctx, strings.Join(script, " "), lease.MaxNotes) // repeating it is harmless
+	switch {
+	case err != nil:
+		return nil, h.wrapError("run notes", "", err)
+	case a.status != 0:
+		return nil, h.hostError("run notes", "", a.status, a.stderr)
+	}
+	var lines []string
+	for _, file := range strings.Split(string(a.stdout), " <==\n")[1:] {
+		if line, _, _ := strings.Cut(file, "\n"); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return lines, nil
 }

@@ -13,11 +13,11 @@ func ListTargets(t *engine.Type, args cty.Value, c engine.Cluster, planned engin
 		v := args.GetAttr(a.Name)
 		switch {
 		case a.Kind == engine.UnitName:
-			units = append(units, listKnownTexts(v)...)
+			units = append(units, ListKnownTexts(v)...)
 		case a.Name == "data_dir" && v.IsNull():
 			paths = append(paths, c.DataDir)
 		case a.Kind == engine.AbsPath:
-			paths = append(paths, listKnownTexts(v)...)
+			paths = append(paths, ListKnownTexts(v)...)
 		}
 	}
 	if planned.Diff != nil {
@@ -29,14 +29,15 @@ func ListTargets(t *engine.Type, args cty.Value, c engine.Cluster, planned engin
 	return units, paths
 }
 
-func listKnownTexts(v cty.Value) (texts []string) {
+// ListKnownTexts returns the known strings in an unmarked value, at any depth.
+func ListKnownTexts(v cty.Value) (texts []string) {
 	switch {
 	case !v.IsKnown() || v.IsNull():
 	case v.Type() == cty.String:
 		texts = append(texts, v.AsString())
 	case v.CanIterateElements():
 		for _, element := range v.Elements() {
-			texts = append(texts, listKnownTexts(element)...)
+			texts = append(texts, ListKnownTexts(element)...)
 		}
 	}
 	return texts

@@ -40,6 +40,8 @@ type runLine struct {
 	Losses         []engine.Loss `json:"losses,omitempty"`
 	// RemovesAsFailed has the IDs of the members that the plan may remove only because they did not serve.
 	RemovesAsFailed []string `json:"removes_as_failed,omitempty"`
+	// TakesOver has the IDs of the runs that this run was told to take over.
+	TakesOver []string `json:"takes_over,omitempty"`
 }
 
 type playbookLine struct {

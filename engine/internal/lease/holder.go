@@ -35,15 +35,21 @@ func FindHolder(ctx context.Context, l *Lease, p *engine.Program, id engine.Iden
 	if l == nil {
 		return nil
 	}
-	reader := &Lease{Host: l.Host, claim: claim{ID: "reader"}, hosts: map[string]*leasedHost{}}
-	for _, spec := range leaseHosts(p, id) {
-		if slices.Contains(p.Cluster.Members, spec.Name) {
-			reader.hosts[spec.Name] = &leasedHost{spec: spec}
-		}
-	}
+	reader := &Lease{Host: l.Host, claim: claim{ID: "reader"}, hosts: findMemberHosts(p, id)}
 	return reader.awaitRenewal(ctx, func(r *rival) bool {
 		return r.RunID == id.ID || r.Origin != "" && slices.Contains(ended, r.Origin)
 	})
+}
+
+// findMemberHosts returns the hosts of the cluster's members, by name.
+func findMemberHosts(p *engine.Program, id engine.Identity) map[string]*leasedHost {
+	hosts := map[string]*leasedHost{}
+	for _, spec := range leaseHosts(p, id) {
+		if slices.Contains(p.Cluster.Members, spec.Name) {
+			hosts[spec.Name] = &leasedHost{spec: spec}
+		}
+	}
+	return hosts
 }
 
 // awaitRenewal returns the holder of a claim as soon as that is renewed. It returns nil once all claims

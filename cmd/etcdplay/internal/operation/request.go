@@ -36,6 +36,10 @@ type Request struct {
 	// IsLastRun says that the operator has not named the run to close, so there is a question in any case.
 	IsLastRun bool
 
+	// TakesOver has the IDs of the unfinished runs that a new run takes over, see runs.RunOptions. They need no note.
+	// `etcdplay run --take-over ID` sets it, so a command that repair prints should have that flag.
+	TakesOver []string
+
 	Dry       bool // only plan: Run refuses, and no notices are sent
 	SavesPlan bool // with Dry: the plan has its saved form all the same
 

@@ -102,6 +102,7 @@ func (op *Operation) runEngine(ctx context.Context, env runs.Env, p *Plan) runs.
 	}
 	o := runs.RunOptions{
 		StateDir: op.state, AcceptDrift: op.AcceptDrift, Stop: op.stop, Invocation: op.Invocation, Copies: op.copies(), Scrub: op.Scrub, Approvals: op.approvals,
+		TakesOver: op.TakesOver,
 	}
 	if op.Stage != nil {
 		op.Stage.Interrupt = op.Stop

@@ -69,5 +69,6 @@ plan can be run only once.`,
 	console.AddHookFlag(cmd, &req)
 	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show the plan, without running it")
 	cmd.Flags().BoolVar(&req.AcceptDrift, "accept-drift", false, "continue although the cluster has changed since the plan")
+	cmd.Flags().StringArrayVar(&req.TakesOver, "take-over", nil, "take over the unfinished `RUN` of another machine, so that it can no longer be resumed")
 	return cmd
 }
