@@ -31,6 +31,22 @@ func NewExactReader(l engine.Look, names string) *Reader {
 	return &Reader{keysource.Opener{Look: l, Pattern: keyset.ParseKeys(names)}}
 }
 
+// Selection is the keys of a printed command.
+type Selection struct{ pattern keyset.Pattern }
+
+// Select takes a pattern, or with isExact the names that NewExactReader takes.
+func Select(text string, isExact bool) Selection { return Selection{keyset.Parse(text, isExact)} }
+
+func (s Selection) String() string { return s.pattern.String() }
+
+// Words returns the words of a subcommand of keys, with further arguments.
+func (s Selection) Words(subcommand string, more ...string) []string {
+	return s.pattern.Words(subcommand, more...)
+}
+
+// Vars returns the variables of restore-keys, and further ones. Each is NAME=VALUE.
+func (s Selection) Vars(more ...string) []string { return s.pattern.Vars(more...) }
+
 // SpellKeys returns the text that selects exactly these keys; "" if there are none, or too many for a command.
 func SpellKeys(names ...[]byte) string {
 	if len(names) == 0 || len(names) > keyset.MostNamed {

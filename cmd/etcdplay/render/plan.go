@@ -355,7 +355,19 @@ func Output(o runs.PlannedOutput) string {
 	case o.Name == "inventory_hosts": // far too long for a line
 		value = "(changes for the inventory are shown after the run)"
 	case !o.Sensitive:
-		value = Value(o.Value, o.Waits)
+		value = unescapeCommands(Value(o.Value, o.Waits))
 	}
 	return "Output " + o.Name + " = " + value
+}
+
+// unescapeCommands lets an operator paste the etcdplay commands in a quoted text. Control characters stay escaped.
+func unescapeCommands(quoted string) string {
+	unescape := strings.NewReplacer(`\\`, `\`, `\"`, `"`, "$${", "${", "%%{", "%{")
+	parts := strings.Split(quoted, "`")
+	for i := 1; i < len(parts)-1; i += 2 {
+		if strings.HasPrefix(parts[i], "etcdplay ") {
+			parts[i] = unescape.Replace(parts[i])
+		}
+	}
+	return strings.Join(parts, "`")
 }

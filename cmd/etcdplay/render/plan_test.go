@@ -260,3 +260,11 @@ func TestLowestTolerance(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandInOutputCanBePasted(t *testing.T) {
+	command := "`" + `etcdplay run restore-keys --var 'prefix="/a${b}" "/\xff"'` + "`"
+	got := Output(runs.PlannedOutput{Name: "undo", Value: cty.StringVal(`"Undo": ` + command)})
+	if want := `Output undo = "\"Undo\": ` + command + `"`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

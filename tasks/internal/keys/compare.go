@@ -87,14 +87,7 @@ func checkCompare(a compareArgs) error {
 	return nil
 }
 
-func (a compareArgs) pattern() keyset.Pattern { return parseSelection(a.Prefix, a.Exact) }
-
-func parseSelection(text string, isExact bool) keyset.Pattern {
-	if isExact {
-		return keyset.ParseKeys(text)
-	}
-	return keyset.ParsePattern(text)
-}
+func (a compareArgs) pattern() keyset.Pattern { return keyset.Parse(a.Prefix, a.Exact) }
 
 // spellSource returns what from or at names, as a source.
 func (a compareArgs) spellSource() string {

@@ -75,7 +75,7 @@ type progress struct {
 // addRecord returns the results of a run that has ended.
 func (p progress) addRecord(l engine.Look, a restoreArgs) progress {
 	c, _ := a.readChoice(l) // observeRestore has read it
-	if p.Undo = adviseUndo(l, parseSelection(c.Prefix, c.Exact)); p.Undo != "" {
+	if p.Undo = adviseUndo(l, compareArgs{Prefix: c.Prefix, Exact: c.Exact}.pattern()); p.Undo != "" {
 		p.Record = locateRecord(l)
 	}
 	return p

@@ -55,6 +55,14 @@ func ParseKeys(text string) Pattern {
 	return Only(names...)
 }
 
+// Parse is ParsePattern, or with isExact ParseKeys.
+func Parse(text string, isExact bool) Pattern {
+	if isExact {
+		return ParseKeys(text)
+	}
+	return ParsePattern(text)
+}
+
 // MostNamed is how many keys a printed command names one by one.
 const MostNamed = 32
 
@@ -127,7 +135,11 @@ func (p Pattern) Where() string {
 
 // Words returns the words of a subcommand of keys for the pattern, with further arguments.
 func (p Pattern) Words(subcommand string, more ...string) []string {
-	words := []string{"keys", subcommand, p.String()}
+	text := p.String()
+	if strings.HasPrefix(text, "-") && len(p.parts) == 0 { // it would be taken for a flag
+		text = quote(p.prefix)
+	}
+	words := []string{"keys", subcommand, text}
 	if p.HasNames() {
 		words = append(words, "--exact")
 	}

@@ -47,3 +47,9 @@ func TestNamesSelectNoLongerKey(t *testing.T) {
 		}
 	}
 }
+
+func TestNameIsNotSpelledAsFlag(t *testing.T) {
+	if got := ParseKey("-a").Words("ls")[2]; got != `"-a"` {
+		t.Errorf("got %s, want the name in quotes", got)
+	}
+}

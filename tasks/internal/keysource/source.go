@@ -146,8 +146,8 @@ func (s *Source) openDeletions(ctx context.Context) error {
 		s.deletions = slices.DeleteFunc(s.deletions, func(d keyset.Deletion) bool { return !d.Has(s.Name.Revision) })
 	}
 	if len(s.deletions) == 0 {
-		err := fmt.Errorf("%s has revisions %d to %d, and %s below %s. %s lists the deletions. After a compaction, use a backup",
-			historyTitle, s.history.Oldest, s.history.Newest, wanted, s.opener.Pattern, advice.Inline(s.opener.Pattern.Words("deleted")...))
+		err := fmt.Errorf("%s has revisions %d to %d, and %s %s. %s lists the deletions. After a compaction, use a backup",
+			historyTitle, s.history.Oldest, s.history.Newest, wanted, s.opener.Pattern.Where(), advice.Inline(s.opener.Pattern.Words("deleted")...))
 		for _, note := range s.Notes {
 			err = fmt.Errorf("%w\nNote: %s", err, note)
 		}

@@ -85,17 +85,17 @@ func chooseLargest(all []keyspace.Deletion, limit int) []keyspace.Deletion {
 }
 
 func (c *command) printDeletion(ctx context.Context, h *keyspace.History, d keyspace.Deletion) error {
-	keys, source := selection{d.Pattern, c.exact}, d.Source.String()
-	look := c.ui.Selection().Command(keys.words("ls", "--from", source)...)
+	keys, source := keyspace.Select(d.Pattern, c.exact), d.Source.String()
+	look := c.ui.Selection().Command(keys.Words("ls", "--from", source)...)
 	var caveat string
 	if !d.Source.NeedsCluster() { // that source also has the keys of later deletions
-		look = c.ui.Selection().Command(keys.words("diff", "--from", source, "--to", d.After.String())...)
+		look = c.ui.Selection().Command(keys.Words("diff", "--from", source, "--to", d.After.String())...)
 		names, err := h.SpellDeleted(ctx, d)
 		switch {
 		case err != nil:
 			return err
 		case names != "":
-			keys = selection{names, true}
+			keys = keyspace.Select(names, true)
 		default:
 			caveat = "  That command also restores the keys of its prefix that were deleted later.\n"
 		}

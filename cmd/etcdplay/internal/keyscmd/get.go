@@ -30,6 +30,7 @@ The exit code is 1 if the source does not have the key.
 			if args[0] == "" || args[0] == `""` {
 				return exit.Usagef("", "The name of the key is empty, and etcd has no such key.")
 			}
+			c.exact = false // the argument is always one name, and never a list
 			q := c.queryPattern(args, c.printValue)
 			q.newReader = keyspace.NewKeyReader
 			return c.run(q)

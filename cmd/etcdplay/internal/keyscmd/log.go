@@ -159,7 +159,7 @@ func (p *logPrinter) makeRecord(c keyspace.Change) render.Record {
 		data["before"] = before.String()
 	}
 	if hasBefore && canUndo(c) {
-		data["restore"] = p.spellOverwrite(selection{keyspace.SpellKeys(c.Name), true}, before.String())
+		data["restore"] = p.spellOverwrite(keyspace.Select(keyspace.SpellKeys(c.Name), true), before.String())
 	}
 	text := fmt.Sprintf("%s %s at revision %d", nameChange(c), keyspace.Show(c.Name), c.Modified)
 	return render.Record{Type: "key_change", Message: text, Data: data}
@@ -167,7 +167,7 @@ func (p *logPrinter) makeRecord(c keyspace.Change) render.Record {
 
 // printEnd prints the totals, and how to undo the newest change that can be undone.
 func (p *logPrinter) printEnd(pattern string) error {
-	all := selection{cmp.Or(pattern, "*"), p.exact}
+	all := keyspace.Select(cmp.Or(pattern, "*"), p.exact)
 	text, data := prose.Count(p.total, "change"), fields{"changes": p.total, "shown": p.shown}
 	if !p.since.IsZero() {
 		text += " since " + p.since.UTC().Format(time.RFC3339)
@@ -184,7 +184,7 @@ func (p *logPrinter) printEnd(pattern string) error {
 			data["restore"] = restore
 		} else {
 			text += fmt.Sprintf(" The state before revision %d is not in this history. To compare with a backup: %s",
-				p.undo.change.Modified, advice.Inline(all.words("diff", "--from", "latest")...))
+				p.undo.change.Modified, advice.Inline(all.Words("diff", "--from", "latest")...))
 		}
 	}
 	p.out.remark(render.Record{Type: "key_summary", Message: text, Data: data})

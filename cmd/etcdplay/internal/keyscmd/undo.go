@@ -8,34 +8,18 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/keyspace"
 )
 
-// selection is the keys of a printed command.
-type selection struct {
-	text    string
-	isExact bool
-}
-
-// words returns the words of a subcommand of keys.
-func (s selection) words(subcommand string, more ...string) []string {
-	words := []string{"keys", subcommand, s.text}
-	if s.isExact {
-		words = append(words, "--exact")
-	}
-	return append(words, more...)
-}
-
 // spellRestore returns the command that restores the missing ones of some keys from a source.
-func (c *command) spellRestore(s selection, from string, more ...string) string {
-	words := []string{"run", "restore-keys", "--var", "prefix=" + s.text}
-	if s.isExact {
-		words = append(words, "--var", "exact=true")
+func (c *command) spellRestore(s keyspace.Selection, from string, more ...string) string {
+	words := []string{"run", "restore-keys"}
+	for _, v := range append(s.Vars("from="+from), more...) {
+		words = append(words, "--var", v)
 	}
-	words = append(words, "--var", "from="+from)
-	return c.ui.Selection().Command(append(words, more...)...)
+	return c.ui.Selection().Command(words...)
 }
 
 // spellOverwrite is spellRestore for existing keys too.
-func (c *command) spellOverwrite(s selection, from string) string {
-	return c.spellRestore(s, from, "--var", "overwrite=true")
+func (c *command) spellOverwrite(s keyspace.Selection, from string) string {
+	return c.spellRestore(s, from, "overwrite=true")
 }
 
 // canUndo reports whether restore-keys undoes a change. It deletes no key, and writes none with a lease.
@@ -67,7 +51,7 @@ func (u *undo) consider(c keyspace.Change, pattern string) {
 }
 
 // spellUndo returns a command, and the line that introduces it. all is what the log has selected.
-func (p *logPrinter) spellUndo(all selection, before keyspace.Source) (title, command string) {
+func (p *logPrinter) spellUndo(all keyspace.Selection, before keyspace.Source) (title, command string) {
 	u, revision := p.undo, p.undo.change.Modified
 	names, what := keyspace.SpellKeys(u.names...), prose.Count(len(u.names), "key")
 	if len(u.names) == 1 {
@@ -76,10 +60,10 @@ func (p *logPrinter) spellUndo(all selection, before keyspace.Source) (title, co
 	title = fmt.Sprintf("To undo the change of %s at revision %d", what, revision)
 	switch {
 	case names != "":
-		return title + " (for an earlier change, set from to its BEFORE):", p.spellOverwrite(selection{names, true}, before.String())
+		return title + " (for an earlier change, set from to its BEFORE):", p.spellOverwrite(keyspace.Select(names, true), before.String())
 	case p.isLive && !u.hasPut:
 		return title + ":", p.spellOverwrite(all, fmt.Sprint("deletion@", revision))
 	}
-	title = fmt.Sprintf("Revision %d has too many keys to name. To undo it and all later changes of %s:", revision, all.text)
+	title = fmt.Sprintf("Revision %d has too many keys to name. To undo it and all later changes of %s:", revision, all)
 	return title, p.spellOverwrite(all, before.String())
 }
