@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -37,8 +38,9 @@ type sourcesArgs struct {
 	MemberIDs []string `play:"member_ids,nosecret" doc:"For a file, the IDs of the members in it, which show its cluster." default:"none"`
 	IsOwnFile bool     `play:"own_file" doc:"Whether the file is already known to be of the cluster that is replaced." default:"false"`
 
-	Members  map[string]memberData `play:"members" doc:"The data of each host, by its name, from the results of etcd_data_dir. Without a quorum, these members are compared with each other." default:"none"`
-	Salvaged string                `play:"salvaged,nosecret" doc:"The host whose salvaged data is the source." default:"none"`
+	Members   map[string]memberData `play:"members" doc:"The data of each host, by its name, from the results of etcd_data_dir. Without a quorum, these members are compared with each other." default:"none"`
+	Salvaged  string                `play:"salvaged,nosecret" doc:"The host whose salvaged data is the source." default:"none"`
+	Committed int64                 `play:"committed" doc:"For salvaged data, the last revision that is known to be committed." default:"unknown"`
 
 	Lost []string `play:"lost,nosecret" doc:"The hosts that are lost, for the command that is advised." default:"none"`
 }
@@ -46,7 +48,7 @@ type sourcesArgs struct {
 type sourcesResults struct {
 	Remarks     []string `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the source lacks."`
 	CrossesLoss bool     `play:"crosses_loss" doc:"Whether the cluster has lost its data since the source, so that their revisions cannot be compared."`
-	Uncounted   []string `play:"uncounted" doc:"The writes of members that a difference of revisions does not count, each with the reason."`
+	Uncounted   []string `play:"uncounted" doc:"The writes that a difference of revisions does not count, each with the reason."`
 	IsDiverged  bool     `play:"diverged" doc:"Whether members have different writes at the same revisions, so that the loss cannot be counted."`
 }
 
@@ -83,8 +85,10 @@ func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (s source
 		all = account.Compare(asking, l, Sighting{ClusterID: a.ClusterID, Revision: members.Revision, Time: members.End})
 	}
 	s.Remarks = a.listRemarks(all, members)
-	s.CrossesLoss = crossesLoss(all, a.describeChosen(all, members), members)
+	chosen := a.describeChosen(all, members)
+	s.CrossesLoss = crossesLoss(all, chosen, members)
 	s.uncountedWrites = a.compareMembers(ctx, l)
+	s.Uncounted = append(s.Uncounted, listOtherHistories(all, cmp.Or(a.ClusterID, chosen.ClusterID), chosen)...)
 	return s, nil
 }
 

@@ -40,6 +40,7 @@ func (a sourcesArgs) compareMembers(ctx context.Context, l engine.Look) (u uncou
 		return sources.OfDatabase(world.Remains{Host: host, Revision: d.Revision, Applied: d.Applied, KeysHash: d.KeysHash}, wals[host])
 	})
 	u = findUncounted(members, a.Salvaged)
+	u.Uncounted = append(u.Uncounted, a.listDisplaced(members)...)
 	for _, r := range unread {
 		u.Uncounted = append(u.Uncounted, fmt.Sprintf("any writes that only %s has, because its WAL was not compared (%s)", r.Host, oneLine(r.Err)))
 	}
@@ -63,4 +64,37 @@ func findUncounted(members []sources.Source, salvaged string) (u uncountedWrites
 		}
 	}
 	return u
+}
+
+// listDisplaced returns the writes in whose place a salvage may have uncommitted entries, where no WALs can rule that out.
+func (a sourcesArgs) listDisplaced(members []sources.Source) (uncounted []string) {
+	own := lists.Find(members, func(s sources.Source) bool { return s.Name == a.Salvaged })
+	if own == nil || a.Committed == 0 || a.Committed >= a.Revision {
+		return nil
+	}
+	for _, other := range members {
+		isCompared := own.WAL != nil && other.WAL != nil
+		hasOnlyWAL := other.Revision == 0 && a.Members[other.Name].LogReadable
+		mayBeAhead := other.Revision > a.Committed || hasOnlyWAL
+		if other.Name != own.Name && mayBeAhead && !isCompared {
+			const text = "any writes on %s after revision %d, in whose place the salvage may have uncommitted entries"
+			uncounted = append(uncounted, fmt.Sprintf(text, other.Name, a.Committed))
+		}
+	}
+	return uncounted
+}
+
+// listOtherHistories returns the writes that only the backups of another history have, and whose loss nobody has accepted.
+// The restore gives the cluster a new ID, which ends the findings about them.
+func listOtherHistories(all sources.List, clusterID string, chosen sources.Source) (uncounted []string) {
+	if lost := all.FindLost(clusterID); lost != nil {
+		isOfLostHistory := chosen.Kind != sources.File && all.HistoryOf(chosen) == all.HistoryOf(*lost)
+		if !isOfLostHistory {
+			uncounted = append(uncounted, "any writes from before the cluster's data loss that only "+lost.Title+" has")
+		}
+	}
+	if slices.ContainsFunc(all.ListBreaks(clusterID), sources.Break.HasInterimWrites) {
+		uncounted = append(uncounted, "writes that the source lacks because the cluster ran on old or empty data for a time")
+	}
+	return uncounted
 }

@@ -34,3 +34,35 @@ func TestUncountedWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestSalvageWithoutWALMayDisplaceWrites(t *testing.T) {
+	members := []sources.Source{{Name: "a"}, {Name: "b", Revision: 36}}
+	for committed, want := range map[int64]int{26: 1, 36: 0, 66: 0} {
+		a := sourcesArgs{Salvaged: "a", Revision: 66, Committed: committed}
+		if got := a.listDisplaced(members); len(got) != want {
+			t.Errorf("committed up to revision %d: got %q, want %d phrases", committed, got, want)
+		}
+	}
+}
+
+func TestOtherHistoriesAreUncounted(t *testing.T) {
+	emptied := func(revision int64) *past { return newPast().backUp("a", 30, revision, newLoss()) }
+	member := sources.Source{Kind: sources.Members, ClusterID: "a"}
+	for name, c := range map[string]struct {
+		past   *past
+		chosen sources.Source
+		want   string
+	}{
+		"one history":            {newPast(), member, ""},
+		"a member after a loss":  {emptied(50), member, "before the cluster's data loss"},
+		"a salvage after a loss": {emptied(50), sources.Source{Kind: sources.File, ClusterID: "a"}, "before the cluster's data loss"},
+		"the lost history":       {emptied(50), *emptied(50).list().FindLost("a"), ""},
+		"the data has returned":  {emptied(1).returnData(100), member, ""},
+		"writes in between":      {emptied(50).returnData(100), member, "old or empty data"},
+	} {
+		got := strings.Join(listOtherHistories(c.past.list(), "a", c.chosen), "; ")
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

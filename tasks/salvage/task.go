@@ -43,6 +43,7 @@ type taskResults struct {
 	Complete        bool     `play:"complete" doc:"Whether the result is complete up to some revision. That does not mean that nothing is lost."`
 	Verdict         string   `play:"verdict" doc:"The result in words, such as: complete up to revision 4711, with 120 keys."`
 	Revision        int64    `play:"revision" doc:"The last revision in the snapshot."`
+	CompleteUpTo    int64    `play:"complete_up_to" doc:"The last revision that is known to be committed; 0 for a partial result."`
 	HighestRevision int64    `play:"highest_revision" doc:"The highest revision that the files show the member may have reached."`
 	Index           uint64   `play:"index" doc:"The last raft index in the member's files."`
 	MemberID        string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
@@ -101,7 +102,7 @@ func hasSnapshot(ctx context.Context, r Report) bool {
 
 func reportTask(_ taskArgs, r Report) taskResults {
 	return taskResults{
-		Path: r.Snapshot, SHA256: r.SHA256, Complete: r.Complete, Verdict: r.Verdict(), Revision: r.Revision,
+		Path: r.Snapshot, SHA256: r.SHA256, Complete: r.Complete, Verdict: r.Verdict(), Revision: r.Revision, CompleteUpTo: r.CompleteUpTo,
 		HighestRevision: r.HighestRevision, Index: r.Index, MemberID: r.MemberID, Unproven: append([]string{}, r.Unproven...),
 	}
 }

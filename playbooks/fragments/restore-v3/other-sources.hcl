@@ -30,6 +30,7 @@ task "etcd_sources" "other_sources" {
   own_file   = !local.compared.other_history && local.compared.saved == local.offered.revision
   lost       = local.lost
   salvaged   = local.salvaged_host
+  committed  = coalesce(task.salvage.complete_up_to, 0)
   members = { for name, d in local.own_data : name => {
     log_readable = d.log_readable
     revision     = d.whole && d.lacks_revisions != true ? d.revision : 0
