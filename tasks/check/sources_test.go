@@ -19,7 +19,7 @@ func TestSourcesInOutage(t *testing.T) {
 		"both sides of a loss have writes": {
 			change:  func(f *fixture, _ []*snapshot.Holdings) { f.addBreak(sources.Break{}); f.listSources() },
 			offered: "restore-v3 snapshot=night; recover-quorum-v3",
-			says:    "Only the first has its revisions 2 to 30, and only the second has its revisions 2 to 50.",
+			says:    "Only the first has its revisions 2 to 30, and only the second has its revisions 2 to 50. That does not hold if the lost data was put back",
 		},
 		"nothing was written after a loss": {
 			change: func(f *fixture, d []*snapshot.Holdings) {
@@ -37,6 +37,16 @@ func TestSourcesInOutage(t *testing.T) {
 			change: func(f *fixture, _ []*snapshot.Holdings) { f.addBackup(70); f.Sources.Sources[0].MemberID = "3" },
 			chosen: "restore-v3", offered: "restore-v3 snapshot=latest; recover-quorum-v3",
 			says: "has all writes of the database on c (revision 50): the member went back",
+		},
+		"a later backup is from a member that has differed": {
+			change: func(f *fixture, _ []*snapshot.Holdings) {
+				f.addBackup(30)
+				odd := f.Sources.Sources[0]
+				odd.Name, odd.Title, odd.Revision, odd.End, odd.IsOfOddMember = "odd", "the odd backup", 70, now, true
+				f.Sources.Sources = append(f.Sources.Sources, odd)
+			},
+			chosen: "recover-quorum-v3", offered: "recover-quorum-v3; restore-v3 snapshot=night",
+			says: "has all writes of the odd backup (revision 70)",
 		},
 		"a former leader has overruled entries": {
 			change: func(_ *fixture, d []*snapshot.Holdings) {

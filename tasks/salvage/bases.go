@@ -57,8 +57,11 @@ func tryBases(ctx context.Context, l engine.Look, named string, q assemble.Reque
 
 // listBackups returns the names of verified backups of the WAL's cluster, the newest first.
 func listBackups(ctx context.Context, l engine.Look) (names, notes []string) {
-	if len(l.Cluster.Backups) == 0 || l.Cluster.ID == "" {
+	if len(l.Cluster.Backups) == 0 {
 		return nil, nil
+	}
+	if l.Cluster.ID == "" {
+		return nil, []string{"no backup was tried as the base, because the WAL does not show its cluster ID (to try one, pass --base to the salvage command)"}
 	}
 	l.Say("looking for a backup")
 	all, err := backup.List(ctx, l, l.Cluster.Backups, l.Cluster.Name)

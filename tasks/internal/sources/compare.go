@@ -49,6 +49,8 @@ type Comparison struct {
 	// Why is a clause about both sources, such as "their keys differ". It is set for Unknown and Diverged.
 	Why                   string
 	OnlyFirst, OnlySecond Writes
+	// MayHaveReturned says that Diverged rests only on a recorded loss, after which a member may have got its old files back.
+	MayHaveReturned bool
 }
 
 // Covers reports whether keeping the first source loses no write of the second.
@@ -120,6 +122,7 @@ func (l List) compareHistories(a, b Source) Comparison {
 	}
 	c := divergeAt(mostShared + 1)
 	c.Why = why
+	c.MayHaveReturned = !b.isStored() && b.Revision >= a.Revision
 	return c
 }
 
@@ -129,6 +132,7 @@ func compareRevisions(a, b Source) Comparison {
 		return compareRevisions(b, a).mirror()
 	}
 	hasHashes := a.KeysHash != "" && b.KeysHash != ""
+	hasWALs := a.WAL != nil && b.WAL != nil
 	hasIndexes := a.Applied > 0 && b.Applied > 0
 	entries := int64(a.Applied) - int64(b.Applied)
 	switch {
@@ -140,7 +144,7 @@ func compareRevisions(a, b Source) Comparison {
 		return order(a.Revision, b.Revision)
 	case hasIndexes && a.Revision-b.Revision > entries: // an entry raises the revision by one at most
 		return unknown("the same raft entries have led to different revisions")
-	case b.WAL == nil && a.Revision-a.countUncommitted() < b.Revision:
+	case !hasWALs && a.Revision-a.countUncommitted() < b.Revision:
 		return unknown("the last entries of the salvage may never have been committed")
 	case hasGoneBack(b, a):
 		return unknown("the member went back to older data after the backup was taken from it")

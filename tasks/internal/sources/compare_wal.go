@@ -162,9 +162,12 @@ func (s Source) WithWholeWAL() Source {
 }
 
 // CountOverruled returns how many revisions of a salvage may come from uncommitted entries that a later raft term in
-// another WAL has overruled. The WAL may be nil.
+// another WAL has overruled. The WAL may be nil. Without the salvage's own WAL, that may be all uncommitted entries.
 func (s Source) CountOverruled(by *WAL) int64 {
-	if s.WAL == nil || by == nil {
+	if s.WAL == nil {
+		return s.Uncommitted
+	}
+	if by == nil {
 		return 0
 	}
 	last := s.findLastWrite()
@@ -179,7 +182,7 @@ func (s Source) CountOverruled(by *WAL) int64 {
 // countUncommitted returns how many revisions of the source may come from entries that its WAL does not show as committed.
 func (s Source) countUncommitted() int64 {
 	if s.WAL == nil {
-		return 0
+		return s.Uncommitted
 	}
 	return max(int64(s.findLastWrite())-int64(s.WAL.Commit), 0)
 }

@@ -125,12 +125,34 @@ func (l List) ListCandidates(id string) []Source {
 			seen = append(seen, history)
 			s = *stored.Within(history).FindEnd()
 		}
-		isFirst := s.Kind == first.Kind && s.Name == first.Name && s.Revision == first.Revision
-		if !isFirst {
+		if !s.is(*first) {
 			candidates = append(candidates, s)
 		}
 	}
 	return candidates
+}
+
+// ListPassedOver returns the sources that may have writes which the best source lacks, and which ListCandidates leaves out
+// because they are not trusted. Each Index is one of l.Sources.
+func (l List) ListPassedOver(id string, best Source) (all []Conflict) {
+	candidates := l.ListCandidates(id)
+	furthest := l.Filter(func(s Source) bool { return !s.isSound() && s.MayBeOf(id) }).FindEnd()
+	for i, s := range l.Sources {
+		isFurthest := furthest != nil && s.is(*furthest)
+		isAhead := s.ClusterID != best.ClusterID || s.Revision > best.Revision
+		switch {
+		case slices.ContainsFunc(candidates, s.is):
+		case s.Kind == Salvage:
+			all = append(all, Conflict{i, unknown("nothing shows which cluster the salvaged data is from")})
+		case isFurthest && isAhead:
+			all = append(all, Conflict{i, unknown("the second is later, but is not proposed, because its member had damaged or different data")})
+		}
+	}
+	return all
+}
+
+func (s Source) is(other Source) bool {
+	return s.Kind == other.Kind && s.Name == other.Name && s.Revision == other.Revision
 }
 
 // Describe says what only the source s has, such as "revisions 14 to 51".

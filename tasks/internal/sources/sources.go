@@ -38,6 +38,8 @@ type Source struct {
 	KeysHash string `json:",omitempty"` // of the keys and values at Revision
 	Applied  uint64 `json:",omitempty"` // the last raft index that the source includes
 	WAL      *WAL   `json:",omitempty"`
+	// Uncommitted is how many of a salvage's last revisions may never have been committed. It counts only without a WAL.
+	Uncommitted int64 `json:",omitempty"`
 
 	Playbook string
 	Vars     []string // that choose exactly this source, each NAME=VALUE
@@ -108,8 +110,10 @@ func continues(s, other Source) bool {
 	return Compare(s, other, Evidence{}).Relation == Contains
 }
 
+func (s Source) isSound() bool { return !s.LacksRevisions && !s.IsOfOddMember }
+
 func (l List) preferSound() List {
-	sound := l.Filter(func(s Source) bool { return !s.LacksRevisions && !s.IsOfOddMember })
+	sound := l.Filter(Source.isSound)
 	if len(sound.Sources) == 0 {
 		return l
 	}
@@ -146,7 +150,7 @@ func (l List) FindGain(id string, chosen Source) *Gain {
 // Spell returns the variables with which the source's playbook restores it. It says latest only if that is unambiguous.
 func (l List) Spell(s Source) []string {
 	vars := slices.Clone(s.Vars)
-	hasDamaged := slices.ContainsFunc(l.Sources, func(s Source) bool { return s.LacksRevisions || s.IsOfOddMember })
+	hasDamaged := slices.ContainsFunc(l.Sources, func(s Source) bool { return !s.isSound() })
 	if s.Latest != "" && len(l.ListBreaks(s.ClusterID)) == 0 && !hasDamaged {
 		vars = []string{s.Latest}
 	}

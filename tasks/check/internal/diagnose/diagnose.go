@@ -61,7 +61,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.isMistaken = j.judgeMistakenHosts()
 	j.noteReinstalled()
 	j.ID = j.findClusterID()
-	j.dropForeignSalvages()
+	j.identifySalvages()
 	j.Status = j.findStatus()
 	j.Tolerance = j.tolerance()
 	if j.judgePackagesInPlace() || j.judgeSeparate() { // all other rules assume that an ID means one member

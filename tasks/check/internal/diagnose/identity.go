@@ -25,11 +25,14 @@ func (j *judge) findClusterID() string {
 	case j.findMostHeldID() != "":
 		return j.findMostHeldID()
 	}
+	salvaged := j.listSalvagedIDs()
 	newest := j.findNewestBackup("")
 	restored := slices.ContainsFunc(j.Hosts, (*facts.Host).IsRestored)
 	switch {
 	case len(by) == 1:
 		return slices.Collect(maps.Keys(by))[0]
+	case len(by) == 0 && len(salvaged) == 1:
+		return salvaged[0]
 	case newest != nil && !restored: // else the backup may be of the cluster before the restore
 		return newest.ClusterID
 	}

@@ -36,10 +36,17 @@ func (j *judge) classifySources() (machines []*recovery.Machine) {
 // noteConflicts gives the finding of an outage the sources that a recovery may give up.
 func (j *judge) noteConflicts(f *Finding) {
 	ranking := j.state.Rank()
-	for _, c := range ranking.Conflicts {
-		f.Conflicts = append(f.Conflicts, SourceConflict{j.state.SourceOf(ranking.Best), j.state.SourceOf(c.With), c.Comparison})
-	}
 	if !ranking.IsDiverged() {
 		f.Split = j.state.FindSplit()
+	}
+	if ranking.Best == nil {
+		return
+	}
+	best := j.state.SourceOf(ranking.Best)
+	for _, c := range ranking.Conflicts {
+		f.Conflicts = append(f.Conflicts, SourceConflict{best, j.state.SourceOf(c.With), c.Comparison})
+	}
+	for _, c := range j.Sources.ListPassedOver(j.ID, best) {
+		f.Conflicts = append(f.Conflicts, SourceConflict{best, j.Sources.Sources[c.Index], c.Comparison})
 	}
 }

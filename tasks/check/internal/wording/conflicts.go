@@ -21,6 +21,9 @@ func describeConflicts(f *diagnose.Finding) string {
 		}
 		add(" The histories of %s and %s have diverged: %s. Only the first has %s, and only the second has %s.",
 			nameSource(c.Best), nameSource(c.Other), c.Why, c.OnlyFirst.Describe(c.Best), c.OnlySecond.Describe(c.Other))
+		if c.MayHaveReturned {
+			add(" That does not hold if the lost data was put back after the last backup: the member's data then has the writes of both.")
+		}
 	}
 	if s := f.Split; s != nil && len(f.Conflicts) == 0 {
 		add(" The loss cannot be counted, because %s and %s may each have writes that the other lacks: %s.", s.First, s.Second, s.Why)
@@ -47,7 +50,7 @@ func (w Writer) describeUncounted(r diagnose.Remedy) string {
 			wals = append(wals, h.Name+":"+dir)
 		}
 	}
-	return when(r.IsLossUncounted, " How many writes that is cannot be counted.") +
+	return when(r.IsLossUncounted, " This check cannot count those writes.") +
 		when(len(wals) > 0, " The entries in "+prose.List(wals)+" were not compared, and may be further writes.") +
 		w.describePassedOver(r)
 }
