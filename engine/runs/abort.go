@@ -33,11 +33,11 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	m.emit(Event{Kind: RunStart, Message: p.Name})
 	w := runWalk{runner: m, program: p}
 	var hooksErr error // the run is closed all the same
-	repetition := m.past.FindRepetition(opts.StateDir)
+	onlyCloses := m.past.WhyAbortOnlyCloses(opts.StateDir)
 	err := m.surveyAtStart(ctx)
 	if err == nil {
 		err = errAborted
-		if repetition == "" {
+		if onlyCloses == nil {
 			err = w.runPhases(ctx, evaluate.NewScope(r.Identity))
 			m.noteForgottenCleanup()
 		}
@@ -70,12 +70,12 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	}
 	out.Outputs = m.findLiveIdentity(ctx)
 	d := m.remainingWork()
-	if repetition != "" {
-		d = history.DescribeRepetition(repetition)
+	if onlyCloses != nil {
+		d = *onlyCloses
 	}
 	if m.past.WayBack.State == history.WayBackDone {
 		m.emit(Event{Kind: Finding, Message: "The run was rolled back and is closed. " + advice.Inline("report", r.Identity.ID) + " lists each change that it has made."})
-	} else if len(d.Notes) > 0 || repetition != "" {
+	} else if len(d.Notes) > 0 || onlyCloses != nil {
 		m.warn(d)
 	}
 	m.reportParked()

@@ -142,6 +142,16 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if err := x.guardNeighbours(ctx, look, planned); err != nil {
 		return cty.NilVal, err
 	}
+	takesOver, err := x.listTakeovers(ctx, look)
+	if err != nil {
+		return cty.NilVal, err
+	}
+	if isOutdated, err := x.awaitCommands(ctx, takesOver); err != nil {
+		return cty.NilVal, err
+	} else if isOutdated {
+		look.Quiet = x.endQuiet()
+		return x.makeChange(ctx, host, look)
+	}
 	if isDone, err := x.confirmSecondRun(ctx); err != nil {
 		return cty.NilVal, err
 	} else if isDone {
@@ -180,8 +190,8 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	guarded := time.Now()
-	if x.isChange() && !x.t.Type.Independent {
-		x.leaveNote(ctx, x.past.Head.TakesOver)
+	if x.changesCluster() {
+		x.leaveNote(ctx, takesOver)
 	}
 	if err := x.recordIntent(state, verdict, budget); err != nil {
 		return cty.NilVal, err

@@ -40,6 +40,8 @@ type Env struct {
 	// GuardNeighbours is asked before each change of a host, with the units and paths that the task names. It returns a
 	// *world.Refusal if they belong to a member of another cluster than c. It may be nil.
 	GuardNeighbours func(ctx context.Context, l engine.Look, c world.Cluster, t *engine.Type, units, paths []string) error
+	// MaskedBy returns the ID of the run that has masked a unit; "" if none has. It may be nil.
+	MaskedBy func(ctx context.Context, host conn.Reader, unit string) (string, error)
 	// Types are all task types, since the journal has only their names. Without them, no restart is proved.
 	Types []*engine.Type
 

@@ -47,6 +47,13 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	if left.past, err = history.ReadLines(payloads); err != nil {
 		return nil, err
 	}
+	var notes []Note
+	if evaluate.ChangesCluster(p) && r.TakenOverBy == nil {
+		notes = ReadNotes(ctx, p, env)
+	}
+	if err := left.learnTakeover(r, notes, closes); err != nil {
+		return nil, err
+	}
 	if _, err := left.findChanges(accept); err != nil {
 		return nil, err
 	}

@@ -27,13 +27,15 @@ import (
 type Note = lease.Note
 
 // Takeover names the run that has taken another run over.
-type Takeover = lease.Takeover
+type Takeover = history.Takeover
 
 // ReadNotes returns the notes that runs have left on the hosts of the members of p, newest first. It takes one round
 // trip, and changes no host. A missing note proves nothing: its hosts may be down, or an older release has made the run.
-// It uses Lease and StateDir of env.
+// It uses env.Lease, and marks the runs of env.StateDir that were taken over: see Record.TakenOverBy.
 func ReadNotes(ctx context.Context, p *engine.Program, env Env) []Note {
-	return lease.ReadNotes(ctx, env.Lease, p, env.Identity)
+	notes := lease.ReadNotes(ctx, env.Lease, p, env.Identity)
+	rememberTakeovers(env.StateDir, notes)
+	return notes
 }
 
 // runNotes is a process's part in the notes on the hosts.
@@ -53,6 +55,19 @@ func (r *runner) openNotes(ctx context.Context) {
 	}()
 }
 
+// listNotes waits for the notes that openNotes reads.
+func (r *runner) listNotes() []Note {
+	r.notes.mu.Lock()
+	defer r.notes.mu.Unlock()
+	return r.notes.book.List()
+}
+
+// keepsNote reports whether this process writes the run's note. The hooks of a run that has ended or was taken over
+// leave the note as it is. The caller holds r.notes.mu.
+func (r *runner) keepsNote() bool {
+	return r.notes.book != nil && r.past.End == nil && r.past.TakenOverBy == nil
+}
+
 // leaveNote tells the hosts, before a change, that the run is unfinished and which runs it takes over. Only news
 // costs a round trip.
 func (r *runner) leaveNote(ctx context.Context, takesOver []string) {
@@ -61,14 +76,21 @@ func (r *runner) leaveNote(ctx context.Context, takesOver []string) {
 	defer n.mu.Unlock()
 	takesOver = lists.Without(takesOver, n.taken...)
 	hasNews := n.own == nil || len(takesOver) > 0
-	if n.book == nil || !hasNews {
+	if !r.keepsNote() || !hasNews {
 		return
 	}
 	n.own = new(r.describeRun())
 	n.taken = append(n.taken, takesOver...)
 	by := &Takeover{RunID: n.own.RunID, User: n.own.User, Machine: n.own.Machine, Playbook: n.own.Playbook, At: r.env.now().UTC()}
 	err := n.book.Write(ctx, *n.own, lists.Map(takesOver, func(id string) Note { return Note{RunID: id, TakenOverBy: by} })...)
-	if err == nil || ctx.Err() != nil || errors.Is(err, conn.ErrUnsupported) {
+	if err == nil {
+		rememberTakeovers(r.env.StateDir, n.book.List())
+		for _, id := range takesOver {
+			r.emit(Event{Kind: Finding, Message: "This run takes over run " + id + ", which can no longer be resumed."})
+		}
+		return
+	}
+	if ctx.Err() != nil || errors.Is(err, conn.ErrUnsupported) {
 		return
 	}
 	detail := "No host could store the note about this run: " + prose.OneLine(err.Error()) + ". The run continues, but other machines will not know of it."
@@ -86,12 +108,49 @@ func (r *runner) endNote(ctx context.Context, end string) {
 	_, isKnown := findNote(n.book.List(), r.env.Identity.ID)
 	mayBeOnAbsentHost := len(r.past.Args) > 0 // an earlier process has begun a change
 	hasNote := n.own != nil || isKnown || mayBeOnAbsentHost
-	if n.book == nil || !hasNote || end == "" {
+	if !r.keepsNote() || !hasNote {
 		return
 	}
 	own := r.describeRun()
 	own.End = end
 	_ = n.book.Write(context.WithoutCancel(ctx), own) // the outcome of the run does not depend on its note
+}
+
+// endNoteAfterFailure ends the note of a run that has stopped without leaving anything for others to finish.
+func (r *runner) endNoteAfterFailure(ctx context.Context) {
+	switch {
+	case lease.Lost(r.env.Lease) != nil:
+	case r.past.WayBack.State == history.WayBackDone:
+		r.endNote(ctx, lease.RolledBack)
+	case r.leavesNoChange():
+		r.endNote(ctx, lease.Undone)
+	}
+}
+
+// leavesNoChange reports whether the run has changed nothing, or rescues have followed all its changes. A rescue need
+// not undo everything, so the cluster must then also have as many voters as before, all of them healthy.
+func (r *runner) leavesNoChange() bool {
+	own, hasNote := findNote(r.listNotes(), r.env.Identity.ID)
+	if !hasNote {
+		return false
+	}
+	payloads, err := r.readJournal()
+	if err != nil {
+		return false
+	}
+	all, err := history.ReadLines(payloads)
+	if err != nil {
+		return false
+	}
+	hasChanged, mayRemain := all.SumUpChanges(func(name string) bool {
+		return slices.ContainsFunc(r.env.Types, func(t *engine.Type) bool { return t.Name == name && t.Independent })
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.world.Cluster.Budget()
+	isAsBefore := b.Voters == len(own.Voters) && b.Healthy == b.Voters && b.Learners == 0
+	isRescueComplete := len(r.owing)+len(r.skipped)+len(r.spared) == 0 && !all.IsRescuing()
+	return !hasChanged || (!mayRemain && isRescueComplete && isAsBefore)
 }
 
 func findNote(notes []Note, runID string) (Note, bool) {

@@ -22,7 +22,10 @@ type notedHost struct {
 	mu     sync.Mutex
 	notes  map[string]string
 	isFull bool
+	isBusy func() bool // nil if no command runs
 }
+
+func (h *notedHost) IsBusy(context.Context) (bool, error) { return h.isBusy != nil && h.isBusy(), nil }
 
 func (h *notedHost) SwapLease(_ context.Context, _, claim string) (conn.Lease, error) {
 	return conn.Lease{Swapped: true, Boot: "boot", Line: claim}, nil
@@ -118,4 +121,86 @@ func TestNoteDescribesRun(t *testing.T) {
 	}
 	wantCode(t, m.takeOver(m.bob.job("repair")), ExitOK)
 	want(t, "notes", m.notes(), "bob ok; ada taken over by bob")
+}
+
+func TestNoteEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		do   func(b *bench, p *engine.Program)
+		want string
+	}{
+		"success": {func(b *bench, p *engine.Program) { b.run(p) }, "ada ok"},
+		"abort": {func(b *bench, p *engine.Program) {
+			b.leaveOpen(p)
+			b.abortLast(p)
+		}, "ada aborted"},
+		"one host has missed the end": {func(b *bench, p *engine.Program) {
+			b.leaveOpen(p)
+			b.site.down["a"] = true
+			b.resume(p)
+		}, "ada ok"},
+		"no change needed": {func(b *bench, p *engine.Program) {
+			p.Phases[0].Tasks = nil
+			b.run(p)
+		}, ""},
+		"backup": {func(b *bench, p *engine.Program) {
+			p.Phases[0].Rescue = nil
+			for _, t := range p.Phases[0].Tasks {
+				t.Type.Independent = true
+			}
+			b.leaveOpen(p)
+		}, ""},
+		"first change had no effect": {func(b *bench, p *engine.Program) {
+			p.Phases[0].Rescue = nil
+			b.failStep("one")
+			b.run(p)
+		}, "ada undone"},
+		"rescued": {func(b *bench, p *engine.Program) {
+			b.failStep("two")
+			b.run(p)
+		}, "ada undone"},
+		"failed without a rescue": {func(b *bench, p *engine.Program) {
+			p.Phases[0].Rescue = nil
+			b.failStep("two")
+			b.run(p)
+		}, "ada unfinished"},
+		"rescued after an earlier phase": {func(b *bench, p *engine.Program) {
+			p.Phases = slices.Insert(p.Phases, 0, &engine.Phase{Name: "first", Tasks: []*engine.Task{b.add("zero", "zero")}})
+			b.failStep("two")
+			b.run(p)
+		}, "ada unfinished"},
+		"resumed after it was undone": {func(b *bench, p *engine.Program) {
+			p.Phases[0].Rescue = nil
+			b.failStep("one")
+			b.run(p)
+			b.site.down["a"] = true
+			b.failStep("two")
+			b.resume(p)
+		}, "ada unfinished"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newTeam(t)
+			c.do(m.ada, m.ada.job("job"))
+			want(t, "notes", m.notes(), c.want)
+		})
+	}
+}
+
+func (b *bench) abortLast(p *engine.Program) Outcome {
+	return Abort(b.t.Context(), p, b.env, b.record(), ResumeOptions{StateDir: b.state})
+}
+
+func TestNoteOnFullDisks(t *testing.T) {
+	for full, notes := range map[string]string{"a": "bob ok; ada taken over by bob", "a b": "ada unfinished"} {
+		m := newTeam(t)
+		m.ada.leaveOpen(m.ada.job("job"))
+		for _, host := range strings.Fields(full) {
+			m.hosts[host].isFull = true
+		}
+		wantCode(t, m.takeOver(m.bob.job("repair")), ExitOK)
+		want(t, "notes", m.notes(), notes)
+		hasWarned := slices.ContainsFunc(m.bob.events, func(e Event) bool { return e.Message == "Run note not written" })
+		if hasWarned != (full == "a b") {
+			t.Errorf("with full disks on %s: got a warning: %t", full, hasWarned)
+		}
+	}
 }

@@ -65,6 +65,9 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if end := m.past.End; end != nil && (operation != "resume" || len(m.past.Pairs.ListLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
+	if err := m.learnTakeover(r, m.listNotes(), operation == "abort"); err != nil {
+		return nil, release, over(err)
+	}
 	if err := m.checkAssumedDone(); err != nil {
 		return nil, release, over(err)
 	}
@@ -121,7 +124,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	h, p := r.past.Head, r.program
 	var other []string
 	r.inventoryChanged = h.Inventory != p.Inventory
-	if r.past.End != nil {
+	if r.past.End != nil || r.past.TakenOverBy != nil {
 		return nil, nil // only hooks are left
 	}
 	if h.Cluster != p.Cluster.Name {

@@ -61,6 +61,9 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return func() {}, err
 	}
 	r.openNotes(ctx)
+	if err := r.checkTakeovers(opts.TakesOver); err != nil {
+		return lock.Release, err
+	}
 	if len(opts.Approvals) > 0 {
 		if err := r.refuseSecondUse(ctx); err != nil {
 			return lock.Release, err

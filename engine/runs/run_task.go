@@ -186,6 +186,8 @@ type taskRun struct {
 	runsAgain      bool // it is a command that has taken effect, and the operator has it run out of order for its output
 	mayRepeat      bool // see confirmSecondRun
 	isDeclaredDone bool // see takeAsDone
+
+	hasAwaitedCommands bool // see awaitCommands
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {

@@ -203,6 +203,9 @@ func (r *runner) newEndpoints() []string {
 func (r *runner) surveyAtStart(ctx context.Context) error {
 	r.exposure.Died = r.past.Died
 	r.resurvey(ctx, engine.SkipSilentIfQuorum)
+	if r.past.TakenOverBy != nil {
+		return nil // the other run may have changed the members and their machines
+	}
 	if err := r.recordContacts(); err != nil {
 		return err
 	}
@@ -271,19 +274,19 @@ func (r *runner) run(ctx context.Context) Outcome {
 		err = r.sameMembers(ctx)
 	}
 	if err == nil {
+		r.endNote(ctx, string(RunOK)) // before the lock is released, or the run would look abandoned
 		// Nothing is changed from now on, so others may work on the cluster while this run is recorded
 		// as ended.
 		var releasing sync.WaitGroup
 		releasing.Go(func() { lease.Release(r.env.Lease) })
-		releasing.Go(func() { r.endNote(ctx, string(RunOK)) })
 		defer releasing.Wait()
 		outs, err = w.evalOutputs(s)
 	}
 	if ctx.Err() == nil && err == nil {
 		r.surveySince(ctx, r.quietSince(), engine.SkipSilent)
 	}
-	if err != nil && r.past.WayBack.State == history.WayBackDone {
-		r.endNote(ctx, lease.RolledBack)
+	if err != nil {
+		r.endNoteAfterFailure(ctx)
 	}
 	r.isDown = err != nil && r.isLeftDown(ctx)
 	return r.finish(outs, err)

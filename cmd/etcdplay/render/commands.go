@@ -19,6 +19,9 @@ func Commands(r *runs.Record) []Command {
 	}
 	switch r.State {
 	case runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused:
+		if r.TakenOverBy != nil {
+			return []Command{{"To close it, without undoing anything", advice.Command("abort", r.Identity.ID)}}
+		}
 		return []Command{
 			{"To continue it", advice.Command("resume", r.Identity.ID)},
 			{"To clean up and close it", advice.Command("abort", r.Identity.ID)},

@@ -83,6 +83,7 @@ func Run(t *testing.T, fresh func(t *testing.T) Fixture) {
 		{"Survivor", testSurvivor},
 		{"Dial", testDial},
 		{"Lease", testLease},
+		{"Notes", testNotes},
 		{"NoUnits", testNoUnits},
 		{"UnitLife", testUnitLife},
 		{"UnitNotify", testUnitNotify},

@@ -303,6 +303,34 @@ func TestFrozen(t *testing.T) {
 	}
 }
 
+// TestIsBusy looks for the command of another engine. Run notes do not wait for that command.
+func TestIsBusy(t *testing.T) {
+	s := startServer(t)
+	old, next := open(t, s.config()), open(t, s.config())
+	wantBusy := func(want bool) {
+		t.Helper()
+		if got, err := next.IsBusy(t.Context()); got != want || err != nil {
+			t.Errorf("got %t, %v, want %t", got, err, want)
+		}
+	}
+	wantBusy(false)
+	dir := t.TempDir()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := old.Run(t.Context(), conn.Command{Argv: []string{"sh", "-c", "touch begun; while test -e begun; do sleep 0.05; done"}, Dir: dir})
+		ended <- err
+	}()
+	for !exists(filepath.Join(dir, "begun")) && len(ended) == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	wantBusy(true)
+	_, err := next.ExchangeNotes(t.Context(), nil)
+	if err := errors.Join(err, os.Remove(filepath.Join(dir, "begun")), <-ended); err != nil {
+		t.Fatal(err)
+	}
+	wantBusy(false)
+}
+
 // TestEpoch takes a host over while another engine has a change under way.
 func TestEpoch(t *testing.T) {
 	t.Parallel()

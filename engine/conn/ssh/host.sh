@@ -278,6 +278,13 @@ fence() {
 	printf '%s\n' "$((c + 1))"
 }
 
+# idle: fails with 76 while a change is running. It writes nothing.
+idle() {
+	[ -e "$R/lock" ] || return 0
+	exec 9<"$R/lock"
+	flock -s -n 9 || exit 76
+}
+
 # lease OLD CLAIM: if the line of the lease is OLD, replaces it by one with CLAIM and the
 # host's clock, or removes it if CLAIM is empty. Prints the clock and the line afterwards.
 # It locks the folder, since a change can hold the other lock for a long time.

@@ -60,6 +60,7 @@ func TestTrips(t *testing.T) {
 		{"Remove", 1, func() { must(h.Remove(t.Context(), at("b"), false)) }},
 		{"Run", 1, func() { _, err := h.Run(t.Context(), conn.Command{Argv: []string{"true"}}); must(err) }},
 		{"SwapLease", 1, func() { _, err := h.SwapLease(t.Context(), "", "a"); must(err) }},
+		{"ExchangeNotes", 1, func() { _, err := h.ExchangeNotes(t.Context(), map[string]string{"a": "b"}); must(err) }},
 		{"Fence", 1, func() { _, err := h.Fence(t.Context()); must(err) }},
 	} {
 		before := w.Sent.Load()

@@ -127,3 +127,16 @@ func (h *Host) Fence(ctx context.Context) (uint64, error) {
 	h.epoch.Store(epoch)
 	return epoch, nil
 }
+
+// IsBusy reports whether a change is running on the host, also one whose connection has ended. Unlike Fence, it
+// neither waits nor writes to a disk.
+func (h *Host) IsBusy(ctx context.Context) (bool, error) {
+	a, err := h.runReadOnly(ctx, "idle", 64)
+	if err != nil {
+		return false, h.wrapError("look for running changes", "", err)
+	}
+	if a.status != 0 && a.status != statusBusy {
+		return false, h.hostError("look for running changes", "", a.status, a.stderr)
+	}
+	return a.status == statusBusy, nil
+}

@@ -66,7 +66,7 @@ const mostSearched = 20
 
 // FindInterrupted returns the newest run on a cluster that was interrupted, if no run there has
 // ended well since; nil if there is none. Its changes may be half done. Runs that change nothing
-// that another one depends on do not count, however many there were since.
+// that another one depends on do not count, however many there were since. Nor do runs that were taken over.
 func FindInterrupted(stateDir, cluster string) *Record {
 	return collectInterrupted(stateDir, func(name string) bool { return name == cluster })[cluster]
 }
@@ -94,7 +94,7 @@ func collectInterrupted(stateDir string, wants func(cluster string) bool) map[st
 		}
 		found[head.Cluster] = nil
 		switch r, err := ReadBriefly(stateDir, id); {
-		case err != nil:
+		case err != nil, r.TakenOverBy != nil:
 		case r.State == RunStopped, r.State == RunUnknown:
 			found[head.Cluster], isDecided[head.Cluster] = r, true
 		case r.State == RunOK:

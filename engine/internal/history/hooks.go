@@ -134,6 +134,8 @@ type LeftHooks struct {
 	RunID  string
 	Hooks  []LeftHook
 	Closed bool // the run was successful or aborted
+	// NeedsAbort says that the run is open and was taken over, so only its abort runs the hooks.
+	NeedsAbort bool
 }
 
 // Describe says in a sentence what is left.
@@ -143,7 +145,12 @@ func (l LeftHooks) Describe() string {
 }
 
 // Advise says how to get them run.
-func (l LeftHooks) Advise() string { return AdviseOnHooks(l.RunID, l.Closed) }
+func (l LeftHooks) Advise() string {
+	if l.NeedsAbort {
+		return "The run was taken over. " + advice.Inline("abort", l.RunID) + " runs those tasks for each member that serves by then, and undoes nothing."
+	}
+	return AdviseOnHooks(l.RunID, l.Closed)
+}
 
 // FindLeftHooks returns a warning for each run of ListLeftHooks.
 func FindLeftHooks(stateDir, cluster string) (warnings engine.Diagnostics) {
@@ -176,7 +183,8 @@ func ListLeftHooks(stateDir, cluster string) (all []LeftHooks) {
 			continue
 		}
 		if left := slices.DeleteFunc(r.LeftHooks, func(h LeftHook) bool { return later[h] }); len(left) > 0 {
-			all = append(all, LeftHooks{id, left, r.State == RunOK || r.State == RunAborted})
+			isClosed := r.State == RunOK || r.State == RunAborted
+			all = append(all, LeftHooks{RunID: id, Hooks: left, Closed: isClosed, NeedsAbort: !isClosed && r.TakenOverBy != nil})
 		}
 		for _, l := range r.pairs {
 			later[l.Use()] = true

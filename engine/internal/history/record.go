@@ -58,6 +58,9 @@ type Record struct {
 	// empty if it has not seen them, or has replaced the cluster.
 	ClusterID string
 	PeerURLs  []string
+	// TakenOverBy is nil unless this machine has learned from the hosts that the run was taken over. Such a run can
+	// only be aborted.
+	TakenOverBy *Takeover
 
 	pairs HookPairs
 }
@@ -225,6 +228,7 @@ func (f *State) newRecord(dir string) (*Record, error) {
 		return nil, err
 	}
 	r.State = f.runState(dir, r)
+	r.addTakeover()
 	return r, nil
 }
 
@@ -251,6 +255,8 @@ func (f *State) addOutputs(r *Record) error {
 	return nil
 }
 
+const resumeChecks = "; resume checks whether the task took effect"
+
 // runState returns the state of the run, and sets r.Failure if it stopped.
 func (f *State) runState(dir string, r *Record) RunState {
 	if f.End != nil {
@@ -268,7 +274,7 @@ func (f *State) runState(dir string, r *Record) RunState {
 		if r.Open != nil {
 			r.Failure = &RecordedFailure{
 				Address: r.Open.Address, Host: r.Open.Host, Status: outcome.UnknownEnd,
-				Message: why + "; resume checks whether the task took effect",
+				Message: why + resumeChecks,
 			}
 			return RunUnknown
 		}

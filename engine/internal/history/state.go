@@ -48,6 +48,7 @@ type State struct {
 	Replaced     bool               // the run has replaced that cluster by another one
 	Elsewhere    []string           // endpoints of the new cluster, beside the inventory's
 	WayBack      WayBackLine        // the last one
+	TakenOverBy  *Takeover          // not from the journal: resume and abort set it
 	Stop         *StopLine          // of the last process; nil if it was killed
 	End          *EndLine
 	Exposed      time.Duration

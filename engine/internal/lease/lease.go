@@ -1,5 +1,5 @@
 // Package lease keeps other engines off a cluster while one changes it. It knows the locks in the state folder and
-// the claims on the hosts. It must not know plans, or how tasks are run.
+// the claims and run notes on the hosts. It must not know plans, or how tasks are run.
 package lease
 
 import (

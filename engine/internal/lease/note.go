@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
@@ -48,16 +49,7 @@ type Note struct {
 	// Process counts the processes of the run, so that a resume outdates the end "undone".
 	Process int `json:"process,omitempty"`
 
-	TakenOverBy *Takeover `json:"taken_over_by,omitempty"`
-}
-
-// Takeover names the run that has taken another run over.
-type Takeover struct {
-	RunID    string    `json:"run"`
-	User     string    `json:"user,omitempty"`
-	Machine  string    `json:"machine,omitempty"`
-	Playbook string    `json:"playbook,omitempty"`
-	At       time.Time `json:"at,omitzero"`
+	TakenOverBy *history.Takeover `json:"taken_over_by,omitempty"`
 }
 
 // The values of Note.End, beside the states "ok" and "aborted" of a run.
@@ -258,7 +250,7 @@ func (files noteFiles) prune(own string) noteFiles {
 
 // FindTakeover returns the takeover of a run; nil if none is known. The hosts keep only the takeovers of the newest
 // runs. If that list is full, an older run without a note counts as taken over by an unknown run, with an empty RunID.
-func FindTakeover(notes []Note, runID string) *Takeover {
+func FindTakeover(notes []Note, runID string) *history.Takeover {
 	later := 0
 	for _, n := range notes {
 		if n.RunID == runID {
@@ -269,7 +261,7 @@ func FindTakeover(notes []Note, runID string) *Takeover {
 		}
 	}
 	if later >= keptTakeovers {
-		return &Takeover{}
+		return &history.Takeover{}
 	}
 	return nil
 }

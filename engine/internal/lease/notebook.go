@@ -160,8 +160,27 @@ func (l *Lease) splitHosts() (present []*leasedHost, absent []string) {
 	return l.presentHosts(), absent
 }
 
-// ListHosts returns the hosts on which the run lock was acquired.
-func ListHosts(l *Lease) []engine.HostSpec {
-	present, _ := l.splitHosts()
-	return lists.Map(present, func(h *leasedHost) engine.HostSpec { return h.spec })
+// commandKeeper is a conn.Leaser on which a command outlives the process that has started it.
+type commandKeeper interface {
+	IsBusy(ctx context.Context) (bool, error)
+}
+
+// ListBusy returns the hosts on which a change is running now. Hosts that do not answer are left out, as they are for
+// the run lock.
+func ListBusy(ctx context.Context, l *Lease) (names []string) {
+	hosts, _ := l.splitHosts()
+	isBusy := make([]bool, len(hosts))
+	askHosts(ctx, firstAnswer, hosts, func(ctx context.Context, i int) error {
+		host, err := l.Host(ctx, hosts[i].spec)
+		if keeper, ok := host.(commandKeeper); ok && err == nil {
+			isBusy[i], err = keeper.IsBusy(ctx)
+		}
+		return err
+	})
+	for i, h := range hosts {
+		if isBusy[i] {
+			names = append(names, h.spec.Name)
+		}
+	}
+	return names
 }

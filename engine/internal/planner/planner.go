@@ -134,12 +134,12 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	s := evaluate.NewScope(m.env.Identity)
 	w := planWalk{planner: m, program: p}
 	err := errClosed // of a run that has ended, only hooks are left
-	repetition := ""
+	var onlyCloses *engine.Diagnostic
 	if m.isAbort() {
-		repetition = m.resumed.past.FindRepetition(m.env.StateDir)
+		onlyCloses = m.resumed.past.WhyAbortOnlyCloses(m.env.StateDir)
 	}
-	if repetition != "" {
-		m.plan.Notes = append(m.plan.Notes, history.DescribeRepetition(repetition))
+	if onlyCloses != nil {
+		m.plan.Notes = append(m.plan.Notes, *onlyCloses)
 	} else if m.resumed == nil || m.resumed.past.End == nil {
 		err = w.planPhases(ctx, s)
 	}

@@ -41,6 +41,11 @@ func (req *Request) FormatCommand(public, values []string) string {
 	for _, v := range values {
 		words = append(words, "--var", v)
 	}
+	if !req.Dry {
+		for _, id := range req.TakesOver {
+			words = append(words, "--take-over", id)
+		}
+	}
 	if req.SkipHooks {
 		words = append(words, "--skip-hooks")
 	}

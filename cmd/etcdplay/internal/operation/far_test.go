@@ -73,6 +73,33 @@ func (l *farLine) host(_ context.Context, spec engine.HostSpec) (h conn.Host, er
 	return farHost{h, l}, err
 }
 
+// farLeaser counts the requests for run notes. It grants the run lock at once, as connecting takes no time either.
+type farLeaser struct {
+	spec engine.HostSpec
+	line *farLine
+}
+
+func (l *farLine) leaser(_ context.Context, spec engine.HostSpec) (conn.Leaser, error) {
+	return farLeaser{spec, l}, nil
+}
+
+func (farLeaser) SwapLease(_ context.Context, _, claim string) (conn.Lease, error) {
+	return conn.Lease{Swapped: true, Line: claim}, nil
+}
+
+func (h farLeaser) ExchangeNotes(_ context.Context, changes map[string]string) ([]string, error) {
+	type noteKeeper interface {
+		ExchangeNotes(context.Context, map[string]string) ([]string, error)
+	}
+	return travel(h.line, fmt.Sprint(h.spec.Name, " run notes, changes: ", len(changes)), func(ctx context.Context) ([]string, error) {
+		host, err := h.line.real.Lease.Host(ctx, h.spec)
+		if err != nil {
+			return nil, err
+		}
+		return host.(noteKeeper).ExchangeNotes(ctx, changes)
+	})
+}
+
 // dial connects to a server in the bubble that passes requests on to the member.
 func (l *farLine) dial(ctx context.Context, addr string) (c net.Conn, err error) {
 	if addr == l.silent {

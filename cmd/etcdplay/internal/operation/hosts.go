@@ -36,6 +36,7 @@ func (b *Binding) Env() runs.Env {
 		Now:             time.Now,
 
 		SimpleTokens: tasks.HasSimpleTokens,
+		MaskedBy:     findMasker,
 		Prober:       tasks.StartProber(),
 		Types:        b.site.Types(),
 	}

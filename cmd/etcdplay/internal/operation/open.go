@@ -63,6 +63,9 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 
 // openNew opens a playbook, or a saved plan.
 func (op *Operation) openNew(s site.Site) (err error) {
+	if err := op.checkTakeovers(); err != nil {
+		return err
+	}
 	src := Source{Playbook: op.Playbook, Target: op.Target, Advised: op.Advised, timeouts: op.Timeouts, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job, askValues: op.AskValues}
 	switch {
 	case op.Job == nil:

@@ -68,8 +68,8 @@ func (op *Operation) blameOtherRun(ctx context.Context, err error) error {
 		return nil
 	}
 	env := op.Env()
-	if !runs.ChangesCluster(op.Program) && !op.Bound.NeedsHosts(op.Program.Cluster.Name) {
-		env.Lease = nil // such a plan may need no login to the hosts
+	if !op.logsInToHosts() {
+		env.Lease = nil
 	}
 	if holder := runs.FindWorking(ctx, op.Program, env); holder != nil {
 		return fmt.Errorf("the checks of this plan fail while %w", &runs.LockedError{Cluster: op.Program.Cluster.Name, Holder: *holder})
@@ -81,7 +81,7 @@ func (op *Operation) blameOtherRun(ctx context.Context, err error) error {
 func (op *Operation) planNew(ctx context.Context, progress func(runs.Event)) (*Plan, error) {
 	var expect func(*runs.Entry) *planfile.Expected
 	if op.Job == nil { // else each of a thousand runs would read all those before it
-		op.warnOfInterrupted()
+		op.warnOfInterrupted(ctx)
 		if len(op.Program.Hooks) > 0 {
 			op.site.View.Findings(runs.FindLeftHooks(op.state, op.Program.Cluster.Name), nil)
 		}
@@ -124,8 +124,8 @@ func (op *Operation) planNew(ctx context.Context, progress func(runs.Event)) (*P
 
 // warnOfInterrupted names a run on the cluster whose changes may be half done: what it left can be
 // the reason why this one fails.
-func (op *Operation) warnOfInterrupted() {
-	if r := runs.FindInterrupted(op.state, op.Program.Cluster.Name); r != nil {
+func (op *Operation) warnOfInterrupted(ctx context.Context) {
+	if r := op.findInterrupted(ctx); r != nil {
 		op.warn("An earlier run was interrupted", fmt.Sprintf(
 			"Run %s (%s) did not finish, so its changes may be half done. To run its cleanup tasks and close it: %s. To continue: %s.",
 			r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID), advice.Inline("resume", r.Identity.ID)))

@@ -123,9 +123,9 @@ func RefuseSecondRun(s *site.Site, f *planfile.File) error {
 		return err
 	}
 	next := "make a new plan to do it again"
-	switch r.State {
-	case runs.RunOK, runs.RunAborted:
-	case runs.RunGoing:
+	switch {
+	case r.State == runs.RunOK, r.State == runs.RunAborted, r.TakenOverBy != nil:
+	case r.State == runs.RunGoing:
 		next = "it is running now"
 	default:
 		next = fmt.Sprintf("to continue it: %s; to clean up and close it: %s", advice.Inline("resume", id), advice.Inline("abort", id))

@@ -43,7 +43,7 @@ func TestTrips(t *testing.T) {
 		}
 		count("check", 12) // four measure the speed; one looks for unused data, because this cluster has no keys
 	})
-	countTrips(t, "restart", line, planAndRun(b, 21, 42))
+	countTrips(t, "restart", line, planAndRun(b, 21, 42+noteTrips))
 	failed, err := box.Host(t.Context(), "demo-etcd-2")
 	if err == nil {
 		err = failed.Units().Stop(t.Context(), box.Unit())
@@ -52,8 +52,11 @@ func TestTrips(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
-	countTrips(t, "replace", line, planAndRun(b, 20, 85))
+	countTrips(t, "replace", line, planAndRun(b, 20, 85+noteTrips))
 }
+
+// noteTrips is what the run note may cost: one trip before the first change, and one at the end.
+const noteTrips = 2
 
 // counted is a test in a bubble. count ends a part of it, which may have taken so many trips.
 type counted func(t *testing.T, env runs.Env, count func(what string, most int))
@@ -76,6 +79,11 @@ func planAndRun(b *Binding, mostOfPlan, mostOfRun int) counted {
 			t.Fatal("run:", end.Err)
 		}
 		count("the run of "+b.Program.Name, mostOfRun)
+		notes := runs.ReadNotes(t.Context(), b.Program, env)
+		if !slices.ContainsFunc(notes, func(n runs.Note) bool { return n.RunID == b.Identity.ID && n.End == "ok" && len(n.Voters) == 3 }) {
+			t.Errorf("got the notes %+v, want that of this run, with its end and three voters", notes)
+		}
+		count("reading the notes", 1)
 	}
 }
 
@@ -87,7 +95,7 @@ func countTrips(t *testing.T, name string, l *farLine, test counted) {
 func countInBubble(t *testing.T, l *farLine, test counted) {
 	synctest.Test(t, func(t *testing.T) {
 		env := l.real
-		env.Host, env.Dial, env.Kept, env.Lease, env.Prepare, env.Contacts = l.host, l.dial, &engine.Kept{}, nil, nil, nil
+		env.Host, env.Dial, env.Kept, env.Lease, env.Prepare, env.Contacts = l.host, l.dial, &engine.Kept{}, &runs.Lease{Host: l.leaser}, nil, nil
 		l.begun = time.Now()
 		defer func() {
 			env.Kept.Close()

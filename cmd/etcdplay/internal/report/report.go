@@ -100,6 +100,8 @@ type runRecord struct {
 	Overrides []string      `json:"overrides,omitempty"`
 	// LeftHooks have not finished their after tasks.
 	LeftHooks []runs.LeftHook `json:"left_hooks,omitempty"`
+	// TakenOverBy is set once this machine has learned of a takeover.
+	TakenOverBy *runs.Takeover `json:"taken_over_by,omitempty"`
 	// Hosts are the machines that the run connected to.
 	Hosts []runs.Contact `json:"hosts,omitempty"`
 	// Plan is the hash of the plan, and Approvals who has approved it.
@@ -112,7 +114,7 @@ func Record(r *runs.Record) render.Record {
 	rec := runRecord{
 		Run: r.Identity.ID, State: r.State, Playbook: r.Playbook.Name, Version: r.Playbook.Version, Cluster: r.Cluster,
 		User: r.Identity.User, Started: r.Started, Ended: r.Ended, Phase: r.Phase, Folder: r.Dir, Overrides: r.Overrides, Hosts: r.Contacts,
-		Fleet: r.Fleet, Plan: r.PlanHash, Approvals: r.Approvals, LeftHooks: r.LeftHooks,
+		Fleet: r.Fleet, Plan: r.PlanHash, Approvals: r.Approvals, LeftHooks: r.LeftHooks, TakenOverBy: r.TakenOverBy,
 	}
 	if r.Open != nil {
 		rec.Open = r.Open.Address

@@ -55,6 +55,9 @@ func Status(r *runs.Record) string {
 	if f := r.Failure; f != nil {
 		fmt.Fprintf(&b, "  stopped   %s\n", strings.TrimPrefix(f.Address+prose.OnHost(f.Host)+": "+f.Message, ": "))
 	}
+	if r.TakenOverBy != nil {
+		fmt.Fprintf(&b, "  takeover  the run %s\n", r.TakenOverBy)
+	}
 	if r.Exposed > 0 {
 		fmt.Fprintf(&b, "  exposed   for %s the cluster could not tolerate a failure\n", render.Span(r.Exposed))
 	}

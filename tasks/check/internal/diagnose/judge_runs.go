@@ -86,7 +86,10 @@ func (j *judge) judgeRuns() {
 		}
 	}
 	for _, left := range j.LeftHooks {
-		resume := Remedy{Verb: "resume", RunID: left.RunID, Cost: ResumesRun}
-		j.add(Warning, "hooks-left", wholeCluster, HooksLeft{left}).offer(resume.leaveToPerson())
+		finish := Remedy{Verb: "resume", RunID: left.RunID, Cost: ResumesRun}
+		if left.NeedsAbort {
+			finish.Verb, finish.Cost = "abort", AbortsRun
+		}
+		j.add(Warning, "hooks-left", wholeCluster, HooksLeft{left}).offer(finish.leaveToPerson())
 	}
 }

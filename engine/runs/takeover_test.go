@@ -1,0 +1,129 @@
+package runs
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// changeMaskedUnit makes Bob change a unit that this run has masked.
+func (m team) changeMaskedUnit(p *engine.Program, masker string) Outcome {
+	m.bob.env.MaskedBy = func(context.Context, conn.Reader, string) (string, error) { return masker, nil }
+	t := p.Phases[0].Tasks[1]
+	t.On = onHost("a")
+	t.Type.Args[0].Kind = engine.UnitName
+	return m.bob.run(p)
+}
+
+func TestTakeover(t *testing.T) {
+	const ada = "20261122T095500Z-0001"
+	withValue := func(playbook, name string) func(team, *engine.Program) Outcome {
+		return func(m team, p *engine.Program) Outcome {
+			p.Name = playbook
+			p.Inputs = []engine.Input{{Name: name, Value: cty.StringVal(ada), Source: "--var"}}
+			return m.bob.run(p)
+		}
+	}
+	for name, c := range map[string]struct {
+		run       func(team, *engine.Program) Outcome
+		takesOver bool
+	}{
+		"told to":       {team.takeOver, true},
+		"variable run":  {withValue("undo", "run"), true},
+		"same job":      {func(m team, _ *engine.Program) Outcome { return m.bob.run(m.bob.job("job")) }, true},
+		"its mask":      {func(m team, p *engine.Program) Outcome { return m.changeMaskedUnit(p, ada) }, true},
+		"no mask":       {func(m team, p *engine.Program) Outcome { return m.changeMaskedUnit(p, "") }, false},
+		"other values":  {withValue("job", "text"), false},
+		"unrelated job": {func(m team, p *engine.Program) Outcome { return m.bob.run(p) }, false},
+		"no change": {func(m team, p *engine.Program) Outcome {
+			p.Phases[0].Tasks = nil
+			return m.takeOver(p)
+		}, false},
+		"run without a note": {func(m team, p *engine.Program) Outcome {
+			clear(m.hosts["a"].notes)
+			clear(m.hosts["b"].notes)
+			return withValue("undo", "run")(m, p)
+		}, true},
+		"only a host that has missed it answers": {func(m team, p *engine.Program) Outcome {
+			m.bob.site.down["a"] = true
+			m.takeOver(p)
+			m.bob.site.down["a"] = false
+			m.ada.site.down["b"] = true
+			m.bob.env.Identity.ID = "20261122T095700Z-0003"
+			return Run(m.bob.t.Context(), p, m.bob.env, nil, RunOptions{StateDir: m.bob.state})
+		}, true},
+	} {
+		prepare := func(t *testing.T) (*bench, *engine.Program) {
+			m := newTeam(t)
+			p := m.ada.job("job")
+			m.ada.leaveOpen(p)
+			wantCode(t, c.run(m, m.bob.job("other")), ExitOK)
+			return m.ada, p
+		}
+		code, resumed, aborted := ExitOK, "two=1", "undone=1"
+		if c.takesOver {
+			code, resumed, aborted = ExitRefused, "two=0", "undone=0"
+		}
+		t.Run(name+"/resume", func(t *testing.T) {
+			b, p := prepare(t)
+			wantCode(t, b.resume(p), code)
+			want(t, "effects", b.effects("two"), resumed)
+		})
+		t.Run(name+"/abort", func(t *testing.T) {
+			b, p := prepare(t)
+			wantCode(t, b.abortLast(p), ExitOK)
+			want(t, "effects", b.effects("undone"), aborted)
+		})
+		t.Run(name+"/plan", func(t *testing.T) {
+			b, p := prepare(t)
+			_, err := PlanResume(t.Context(), p, b.env, b.record(), true)
+			isAdvised := FindInterrupted(b.state, "demo") != nil
+			if errors.Is(err, ErrDrift) != c.takesOver || isAdvised == c.takesOver {
+				t.Errorf("got the error %v; a resume is advised: %t", err, isAdvised)
+			}
+		})
+	}
+}
+
+func TestTakeoverWaitsForCommand(t *testing.T) {
+	m := newTeam(t)
+	m.ada.leaveOpen(m.ada.job("job"))
+	var seen []string
+	m.hosts["b"].isBusy = func() bool {
+		seen = append(seen, m.notes()+", "+m.bob.effects("one"))
+		return len(seen) < 2
+	}
+	wantCode(t, m.takeOver(m.bob.job("repair")), ExitOK)
+	want(t, "while it waited", strings.Join(seen, "; "), "ada unfinished, one=0; ada unfinished, one=0")
+}
+
+func TestTakeoverOfFinishedRun(t *testing.T) {
+	m := newTeam(t)
+	wantCode(t, m.ada.run(m.ada.job("job")), ExitOK)
+	wantCode(t, m.takeOver(m.bob.job("repair")), ExitRefused)
+	want(t, "effects", m.bob.effects("one"), "one=0")
+}
+
+func TestTakeoverLeavesHooks(t *testing.T) {
+	m := newTeam(t)
+	b := m.ada
+	p := b.hooked("stop a", "start a")
+	p.Phases[0].Tasks = []*engine.Task{p.Phases[0].Tasks[0], b.add("one", "one"), p.Phases[0].Tasks[1]}
+	p.Phases[0].Rescue = []*engine.Task{b.step("undo a")}
+	b.leaveOpen(p)
+	wantCode(t, m.takeOver(m.bob.job("repair")), ExitOK)
+	wantCode(t, b.resume(p), ExitRefused)
+	if advice := ListLeftHooks(b.state, "demo")[0].Advise(); strings.Contains(advice, "resume") {
+		t.Errorf("got %q, want only an abort", advice)
+	}
+	wantCode(t, b.abortLast(p), ExitOK)
+	b.site.add("log", "start a")
+	wantCode(t, b.resume(p), ExitOK)
+	want(t, "steps", b.log(), "silence, drain a, stop a, unsilence aborted, start a, enable a")
+}
