@@ -1,6 +1,6 @@
 playbook "schedule" {
   language    = 1
-  version     = "1.2.0"
+  version     = "1.3.0"
   description = "Run a playbook regularly on a host, or remove the schedule. The command etcdplay schedule runs this playbook, with its variables."
 }
 
@@ -8,7 +8,7 @@ headline {
   text = (
     var.remove
     ? "remove the timer ${var.name}; backups stay"
-    : "install the timer ${var.name} with a copy of etcdplay, and ${var.trial_runs ? "run" : "plan"} its playbook once"
+    : "install the timer ${var.name} with a copy of etcdplay, and ${var.trial_runs ? "run" : "plan"} its playbook once${local.copied_keys}${local.retention_change}"
   )
 }
 
@@ -156,6 +156,22 @@ variable "recorder_obsolete" {
   description = "The paths of the units of a recorder that is to be removed."
 }
 
+variable "private_keys" {
+  type        = list(string)
+  default     = []
+  description = "The descriptions of the private keys that the service gets, for the summary."
+}
+
+variable "retention_change" {
+  default     = ""
+  description = "What a shorter retention than that of the installed timer does, for the summary."
+}
+
+variable "retention_confirmation" {
+  default     = ""
+  description = "The text to type, if the shorter retention deletes something at once."
+}
+
 locals {
   host     = coalesce(var.host, localhost)
   user     = var.user
@@ -164,9 +180,23 @@ locals {
   program  = "/opt/${var.name}"
   state    = "/var/lib/${var.name}"
   recorder = "${local.program}/recorder.sh"
+
+  copied_keys      = length(var.private_keys) == 0 ? "" : "; the service on ${local.host.name} gets a copy of ${join(" and ", var.private_keys)}"
+  retention_change = var.retention_change == "" ? "" : "; ${var.retention_change}"
 }
 
-# It comes first, because it needs the settings that the recorder has run with.
+# The installed timer uses the new retention as soon as the settings are written, so the question comes before any change.
+phase "retention" {
+  description = "Ask before a shorter retention deletes backups."
+  when        = var.retention_confirmation != ""
+
+  task "confirm" "shorter_retention" {
+    message = "The new retention will ${var.retention_change}. Is your inventory current?"
+    typed   = var.retention_confirmation
+  }
+}
+
+# It is the first change, because it needs the settings that the recorder has run with.
 phase "end_recording" {
   description = "Stop the recorder, note in the backup destinations that this is on purpose, and remove its units."
   when        = length(var.recorder_obsolete) > 0

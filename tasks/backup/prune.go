@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
@@ -87,7 +88,8 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	if i := slices.IndexFunc(all, func(b Backup) bool { return b.Name == a.Stored }); i >= 0 {
 		stored, s.Stored = all[i], all[i].State == Complete
 	} else {
-		stored, s.Kept = imagineBackup(a.Stored, OfCluster(all, l.Cluster.ID)), 1
+		id := binding.ForJob(l, "", l.Cluster.Endpoints).ID() // after a restore, the latest backup has another ID
+		stored, s.Kept = imagineBackup(a.Stored, OfCluster(all, id)), 1
 	}
 	s.Kept += len(all)
 	if p.Keep == (engine.BackupKeep{}) {
@@ -97,15 +99,21 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	if err != nil {
 		return s, err
 	}
-	old := slices.Concat(listExpired(all, stored, p.Keep), listHalfDeleted(all, stored, p.Keep))
-	slices.SortFunc(old, compareAge)
-	old, s.Spared = listing.spareWindow(old)
-	s.Expired = lists.Map(old, func(b Backup) expired { return expired{b.Name, b.File, b.Taken} })
-	s.Kept -= len(old)
+	s.Expired, s.Spared = listing.listExpiredBackups(stored)
+	s.Kept -= len(s.Expired)
 	s.Segments = len(listing.listExpiredFiles(s.Expired, s.Spared))
 	files, err := listFiles(ctx, l, a.Place)
 	s.Leftovers = lists.Map(findLeftovers(files, files, l.Cluster.Name, stored), func(f store.File) string { return f.Name })
 	return s, err
+}
+
+// listExpiredBackups returns the backups to delete once the place has stored, newest first, and the names of those that
+// only the window of a continuous backup keeps.
+func (p placeListing) listExpiredBackups(stored Backup) (_ []expired, spared []string) {
+	old := slices.Concat(listExpired(p.backups, stored, p.place.Keep), listHalfDeleted(p.backups, stored, p.place.Keep))
+	slices.SortFunc(old, compareAge)
+	old, spared = p.spareWindow(old)
+	return lists.Map(old, func(b Backup) expired { return expired{b.Name, b.File, b.Taken} }), spared
 }
 
 // imagineBackup returns the backup that a run will store which is planned now. It belongs to the same
@@ -178,7 +186,7 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 	if len(what) > 0 {
 		planned.Needed = true
 		planned.Summary = fmt.Sprintf("%s: delete %s", a.Place, strings.Join(what, " and "))
-		planned.Action = engine.Action{Do: "delete old backups in", Whom: a.Place}
+		planned.Action = engine.Action{Do: "delete " + strings.Join(what, " and ") + " in", Whom: a.Place}
 	}
 	planned.Summary += describeSpared(s.Spared)
 	planned.Details = lists.Map(s.Expired, expired.detail)

@@ -74,7 +74,7 @@ var codes = []Code{
 	{"versions-differ", "Members run different etcd versions, as during an upgrade. Features of the newer version are off until all members run it.", ""},
 	{"backup-small", "The newest backup is empty, or has less than half of the keys of the one before it.", ""},
 	{"timer-missing", "A timer that was installed from this machine is no longer on its host, as after a reinstallation. Its playbook is not run.", ""},
-	{"timer-outdated", "A timer runs a playbook with an outdated copy of the inventory: the members, the cluster ID, the backup destinations or the notifications differ.", ""},
+	{"timer-outdated", "A timer's copy of the inventory differs from yours in the members, the cluster ID, the backup destinations or the notifications. Either of the two may be outdated.", ""},
 	{"timer-off", "A timer of etcdplay is installed, but not active. Its playbook is not run.", ""},
 	{"timer-failed", "The last scheduled run has failed.", ""},
 	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or is from before a downgrade, or there is none.", ""},

@@ -126,7 +126,9 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 			if r.err == nil || !isHostLost(r.err) || ctx.Err() != nil {
 				return r.conn, r.err
 			}
-			_ = errors.As(r.err, &wrongKey)
+			if errors.As(r.err, &wrongKey) && p.AvoidsRefused {
+				return nil, r.err
+			}
 			first <- r
 		case <-time.After(wait):
 		}
@@ -146,6 +148,9 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 		c, err := another(ctx, addr)
 		if errors.Is(err, conn.ErrNoForwarding) {
 			c, err = dialFirst(ctx, addr, p.listDetours(own))
+		}
+		if err == nil {
+			c, err = p.admitDetour(own.Name, c)
 		}
 		second <- result{c, err}
 	}()
@@ -311,6 +316,7 @@ func (p *Pool) attemptConnecting(c *connection, a *attempt, addr string) {
 	if err == nil {
 		a.conn = to
 	}
+	p.avoidIfRefused(c, err)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if isHostLost(err) {

@@ -47,10 +47,10 @@ func (p *Pool) ExpectKeys(contacts []runs.Contact) {
 }
 
 // noteRefusedKey returns err. If it says that a host key was refused, and changes are
-// not allowed yet, it also ends the command: no host is contacted any more. With KeysApart,
-// only that host is refused.
+// not allowed yet, it also ends the command: no host is contacted any more. With KeysApart
+// or AvoidsRefused, only that host is refused.
 func (p *Pool) noteRefusedKey(err error) error {
-	if _, isKey := errors.AsType[*ssh.HostKeyError](err); p.KeysApart || !isKey {
+	if _, isKey := errors.AsType[*ssh.HostKeyError](err); p.KeysApart || p.AvoidsRefused || !isKey {
 		return err
 	}
 	p.mu.Lock()

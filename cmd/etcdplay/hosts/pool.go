@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"sync"
 	"time"
 
@@ -40,6 +41,9 @@ type Pool struct {
 	// KeysApart makes a refused host key concern its own host only. It is for commands
 	// that change nothing and report each host for itself.
 	KeysApart bool
+	// AvoidsRefused is like KeysApart, but Dial does not reach the member of such a host by another route either:
+	// another machine may have its address. It is for backups, and is set before the first connection.
+	AvoidsRefused bool
 
 	specs  []engine.HostSpec // of the inventory
 	config func(engine.HostSpec) ssh.Config
@@ -69,6 +73,10 @@ type connection struct {
 	loggedIn  bool      // login and privileges were accepted
 	connected bool      // at least the host was reached
 	attempt   *attempt  // to connect, while one is running
+
+	// These belong to Pool.mu too, and are only set with AvoidsRefused.
+	refusal error      // of the host key
+	detours []net.Conn // to its member, by other routes
 }
 
 // New returns the pool for the hosts of an inventory, and connects to none of them.
@@ -133,6 +141,7 @@ func (p *Pool) connect(ctx context.Context, spec engine.HostSpec) (conn.Host, er
 	p.mu.Unlock()
 	if s, ok := c.host.(*ssh.Host); ok && !loggedIn {
 		if err := s.Connect(ctx); err != nil {
+			p.avoidIfRefused(c, err)
 			return nil, err
 		}
 	}

@@ -48,7 +48,7 @@ func TestStory(t *testing.T) {
 		s.lab.lab("kill", s.dir, fmt.Sprint(host))
 	}
 	s.goodNight()
-	s.says(s.etcdplay(0, "schedule", "--on", hostName(nas)), "outdated in: members")
+	s.says(s.etcdplay(0, "schedule", "--on", hostName(nas)), "differs from your inventory in: members")
 	s.typeCommand(s.finds("timer-outdated"))
 	s.finds("")
 	s.goodNight()
@@ -61,16 +61,15 @@ func TestStory(t *testing.T) {
 	out = s.etcdplay(0, "run", "restore-v3", "--yes", "--var", "snapshot=latest", "--var", "even_if_healthy=true", "--confirm", "replace the living cluster")
 	s.correctInventory(out)
 	s.says(out, "outdated in: cluster ID")
-	n := s.badNight("expects cluster")
-	s.finds("timer-outdated")
-	s.typeCommand(n.Error)
+	s.goodNight()
+	s.typeCommand(s.finds("timer-outdated"))
 	s.finds("")
 	s.goodNight()
 
 	t.Log("the directory is away; S3 gets its backup all the same")
 	s.shell(nas, "mv "+nasFolder+" /srv/away")
 	before := s.inBucket()
-	n = s.badNight("is mounted")
+	n := s.badNight("is mounted")
 	if s.inBucket() == before {
 		t.Error("S3 has got no backup")
 	}

@@ -60,7 +60,7 @@ func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Su
 			}
 			observed := check.TimerFacts{Playbook: t.Playbook, Host: timers.HostTitle(on), Unit: t.Unit, Failed: t.Result == "failed", Off: !t.Active}
 			if t.Compare(on, s); len(t.Outdated) > 0 {
-				observed.Outdated, observed.Update = t.Origin.DescribeOutdated(t.Outdated), t.Origin.Update(selection)
+				observed.Outdated, observed.Update = t.DescribeDifference(), t.Origin.Update(selection)
 			}
 			all = append(all, observed)
 		}

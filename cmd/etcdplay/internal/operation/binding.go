@@ -123,6 +123,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	b.ended, b.end = context.WithCancel(context.Background())
 	b.Hosts = b.site.NewPool(program.Cluster, program.Hosts, b.Scrub)
 	b.Hosts.OnKeyRefused = b.end
+	b.Hosts.AvoidsRefused = b.onlyBacksUp()
 	if src.Past != nil && len(src.Past.Invocation.Installations) > 0 {
 		if err := b.complete(src.Past.Invocation.Installations); err != nil {
 			b.Close()

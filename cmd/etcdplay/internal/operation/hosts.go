@@ -61,7 +61,7 @@ func (b *Binding) MakePlan(ctx context.Context, progress func(runs.Event)) (*run
 	})
 }
 
-// watchPlan calls plan, and ends it at the first host key that is refused.
+// watchPlan calls plan, and ends it at the first host key that is refused. A backup goes on without that host.
 func (b *Binding) watchPlan(ctx context.Context, plan func(context.Context) (*runs.Plan, error)) (*runs.Plan, error) {
 	ctx = b.limit(ctx)
 	p, err := plan(ctx)
@@ -71,7 +71,13 @@ func (b *Binding) watchPlan(ctx context.Context, plan func(context.Context) (*ru
 	if ctx.Err() != nil {
 		return nil, runs.ErrInterrupted
 	}
-	return p, err
+	if err != nil {
+		return p, err
+	}
+	if err := b.reportAvoided(p); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // limit returns a context that also ends with the binding. It lasts beyond a plan, whose connections

@@ -41,7 +41,7 @@ const RecorderVariable = "ETCDPLAY_RECORDER"
 func isWatched(s site.Site) bool { return isTrial(s) || s.Env[RecorderVariable] != "" }
 
 // followCluster lets the run of a timer or a recorder find the present members. One that changes the cluster needs their
-// hosts too, so it keeps to its inventory.
+// hosts too, so it keeps to its inventory. Only a backup follows a restore although its inventory states the ID.
 func (op *Operation) followCluster(ctx context.Context) {
 	if runs.ChangesCluster(op.Program) {
 		return
@@ -55,7 +55,11 @@ func (op *Operation) followCluster(ctx context.Context) {
 	if o == nil || o.Cluster != op.Program.Cluster.Name {
 		return
 	}
-	followed, err := o.Follow(op.Program.Cluster, op.state, func(id string, endpoints []string) world.Cluster {
+	follow := o.Follow
+	if op.onlyBacksUp() {
+		follow = o.FollowRestores
+	}
+	followed, err := follow(op.Program.Cluster, op.state, func(id string, endpoints []string) world.Cluster {
 		env := op.Env()
 		env.Kept = &engine.Kept{} // the run must not get the token of another cluster
 		defer env.Kept.Close()

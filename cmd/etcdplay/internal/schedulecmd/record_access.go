@@ -48,7 +48,7 @@ func newClusterAccess(s site.Site, bound *operation.Binding, c engine.Cluster) (
 
 func (a *clusterAccess) newPool() *hosts.Pool {
 	pool := a.site.NewPool(a.cluster, a.hosts, a.scrub)
-	pool.KeysApart = true // a refused host key is the problem of one member or destination
+	pool.AvoidsRefused = true // a refused host key is the problem of one member or destination
 	return pool
 }
 

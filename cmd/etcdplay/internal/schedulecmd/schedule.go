@@ -33,6 +33,8 @@ type scheduleFlags struct {
 	on, at, textfile string
 	remove, yes, dry bool
 	reportKill       bool
+	confirm          []string
+	isAtStated       bool // else an installed timer keeps its time
 	// continuous says that a recorder is wanted. Unless isContinuousStated, that is so if the host has one.
 	continuous, isContinuousStated bool
 }
@@ -49,6 +51,8 @@ the certificates and keys that the playbook needs, but no private age keys.
 Before the timer starts, the service is tested: a backup is run once, and a
 playbook that changes the cluster is only planned. Missed runs are caught up.
 Run the same command again to update everything, or use --remove to remove it.
+An update keeps the timer's time unless you pass --at. If the new retention
+deletes backups that the installed timer keeps, you have to type a confirmation.
 
 With --continuous, the host also gets a service that records every change between
 the backups, so that a restore can go to any moment. The command succeeds when it
@@ -56,7 +60,7 @@ has stored its first segment. Later updates keep the recorder, also without the
 flag; --continuous=false removes only the recorder.
 
 Without PLAYBOOK, lists the timers of a host, including those of fleet runs, and
-says which have an outdated copy of the inventory. With $ETCDPLAY_TEMPORAL, it
+says which of them differ from your inventory. With $ETCDPLAY_TEMPORAL, it
 also lists the schedules on that server.`,
 		Example: `  etcdplay schedule backup --on nas
   etcdplay schedule backup --on nas --continuous
@@ -67,6 +71,7 @@ also lists the schedules on that server.`,
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			f.isContinuousStated = cmd.Flags().Changed("continuous")
+			f.isAtStated = cmd.Flags().Changed("at")
 			switch {
 			case f.reportKill:
 				operation.ReportKill(ui.Site)
@@ -97,11 +102,12 @@ also lists the schedules on that server.`,
 	}
 	ui.AddTargetFlags(cmd, &f.Target)
 	cmd.Flags().StringVar(&f.on, "on", "", "`HOST` of the inventory that runs the playbook, or "+timers.Here)
-	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` in the format of systemd's OnCalendar= (default: every night between 4:00 and 4:30)")
+	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` in the format of systemd's OnCalendar= (default: the installed timer's time, or every night between 4:00 and 4:30)")
 	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`DIR` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
 	cmd.Flags().BoolVar(&f.continuous, "continuous", false, "also record every change between the backups, with a service that always runs")
 	cmd.Flags().BoolVar(&f.remove, "remove", false, "remove the timer and everything that belongs to it; backups stay")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "answer all ordinary questions with yes")
+	cmd.Flags().StringArrayVar(&f.confirm, "confirm", nil, "`TEXT` to type for a question that --yes does not answer")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "show the plan, without changing anything")
 	cmd.Flags().BoolVar(&f.reportKill, "report-kill", false, "for the service: send a notification if its run was killed")
 	cmd.Flags().Lookup("report-kill").Hidden = true
@@ -167,6 +173,16 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	if err != nil {
 		return nil, nil, err
 	}
+	job := schedule.Job{Playbook: site.UnitName(ref), Cluster: op.Program.Cluster.Name, Source: site.UnitName(ref)}
+	installed, err := readInstalled(in.Ctx, host, job)
+	if err != nil {
+		return nil, nil, err
+	}
+	if at := installed.findTime(); at != "" && !f.isAtStated {
+		f.at = at
+		ui.Notice("schedule", "", fmt.Sprintf("The timer keeps its time, %q. To change it, add --at.", at))
+	}
+	job.At = f.at
 	folder, err := observeScheduleHost(in.Ctx, ui, host, f)
 	if err != nil {
 		return nil, nil, err
@@ -176,7 +192,6 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		return nil, nil, err
 	}
 
-	job := schedule.Job{Playbook: site.UnitName(ref), Cluster: op.Program.Cluster.Name, Source: site.UnitName(ref), At: f.at}
 	hadRecorder, err := hasRecorder(in.Ctx, host, job)
 	if err != nil {
 		return nil, nil, err
@@ -225,14 +240,15 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		job.Textfile = folder
 	}
 
-	origin = newOrigin(op, job, f, ref, read == nil && chosen == ref, pb.Serves(engine.KeepsBackups), plan.Cluster.ID)
+	origin = newOrigin(op, job, f, ref, read == nil && chosen == ref, pb.Serves(engine.KeepsBackups), plan.Cluster)
+	origin.Operator = ui.Site.User()
 	for _, n := range copied.Notices { // Prepare has put their URLs into files
 		n.Range = engine.Range{}
 		origin.Notices = append(origin.Notices, n)
 	}
 	subject := operation.SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	subject.Cluster.ID = plan.Cluster.ID
-	earlier, err := readEarlier(in.Ctx, host, job, subject)
+	earlier, err := installed.findOrigin(host, job, subject)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -252,6 +268,16 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	}
 	if hadRecorder && !f.continuous {
 		removeRecorder(job, vars)
+	}
+	vars["private_keys"] = stringList(listPrivateKeys(files, target))
+	if installed.mayKeepMore(origin) {
+		look := runs.ReadOnlyLook(op.Program, op.Env())
+		look.Cluster.ID = plan.Cluster.ID
+		cuts, err := findRetentionCuts(in.Ctx, look, target, installed.cluster)
+		if err != nil {
+			return nil, nil, err
+		}
+		announceCuts(ui, cuts, vars)
 	}
 	return origin, vars, nil
 }
@@ -353,7 +379,7 @@ func runSchedule(ui *console.Console, job schedule.Job, f scheduleFlags, vars ma
 		t.Vars = append(t.Vars, name+"="+text)
 	}
 	slices.Sort(t.Vars)
-	return ui.Play(operation.Request{Playbook: "schedule", Target: t, Yes: f.yes, Dry: f.dry, NeedsNoApproval: true})
+	return ui.Play(operation.Request{Playbook: "schedule", Target: t, Yes: f.yes, Confirm: f.confirm, Dry: f.dry, NeedsNoApproval: true})
 }
 
 func stringList(list []string) cty.Value {

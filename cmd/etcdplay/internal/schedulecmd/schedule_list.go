@@ -42,7 +42,7 @@ func listSchedules(ui *console.Console, f scheduleFlags) (err error) {
 }
 
 // compareSchedules compares the timers with the inventory, if there is one that has their cluster. It returns a
-// paragraph for each that is outdated.
+// paragraph for each that differs.
 func compareSchedules(ui *console.Console, f scheduleFlags, all []timers.Timer) (text string) {
 	path, err := ui.Site.FindInventory(&f.Target, "")
 	for i := range all {
@@ -54,7 +54,7 @@ func compareSchedules(ui *console.Console, f scheduleFlags, all []timers.Timer) 
 			t.Compare(f.on, operation.SubjectOf(inv, path, c))
 		}
 		if len(t.Outdated) > 0 {
-			text += "\n" + t.Origin.DescribeOutdated(t.Outdated) + " To update it:\n  " + t.Origin.Update(advice.Select(path, t.Cluster)) + "\n"
+			text += "\n" + t.DescribeDifference() + " If your inventory is current, update the timer:\n  " + t.Origin.Update(advice.Select(path, t.Cluster)) + "\n"
 		}
 	}
 	return text

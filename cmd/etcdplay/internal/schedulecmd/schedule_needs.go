@@ -3,6 +3,7 @@ package schedulecmd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -104,4 +105,20 @@ func addConfinedLogins(confined []string, runsOn engine.HostSpec, all []engine.H
 	for _, name := range lists.Without(confined, here...) {
 		logins[name] = true
 	}
+}
+
+// listPrivateKeys names each private key of which the service gets a copy.
+func listPrivateKeys(files schedule.Files, t schedule.Target) (keys []string) {
+	for _, name := range slices.Sorted(maps.Keys(files.Secrets)) {
+		switch {
+		case strings.HasPrefix(name, "ssh-key"):
+			keys = append(keys, "the private SSH key "+files.Secrets[name])
+		case strings.HasSuffix(name, "-key.pem"):
+			keys = append(keys, "the private TLS key "+files.Secrets[name])
+		}
+	}
+	if t.OwnTLS != nil && t.OwnTLS.KeyFile != "" {
+		keys = append(keys, "the private TLS key of that host's own client certificate")
+	}
+	return keys
 }

@@ -14,21 +14,25 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// newOrigin returns the origin of a job, without its user and its notices. clusterID is the one that the members
+// newOrigin returns the origin of a job, without its user and its notices. live is the cluster that the members
 // have answered with. ref is the playbook as it was typed, and isFile says that it is a path.
-func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref string, isFile, keepsBackups bool, clusterID string) *timers.Origin {
+func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref string, isFile, keepsBackups bool, live world.Cluster) *timers.Origin {
 	if isFile {
 		ref = site.Locate(op.Invocation.Dir, ref)
 	}
 	s := operation.SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	o := &timers.Origin{
 		Playbook: job.Playbook, Cluster: job.Cluster, On: f.on, Arguments: []string{ref, "--on", f.on},
-		ClusterID: clusterID, Endpoints: s.Cluster.Endpoints, Spares: listSpares(op), Digests: s.Digests(keepsBackups),
+		ClusterID: live.ID, Endpoints: s.Cluster.Endpoints, Spares: listSpares(op), Digests: s.Digests(keepsBackups),
 	}
 	o.Machine, o.Inventory = s.Locate()
+	for _, m := range live.Members {
+		o.Members = append(o.Members, m.Name)
+	}
+	slices.Sort(o.Members)
 	add := func(flag, value string) {
 		if value != "" {
 			o.Arguments = append(o.Arguments, flag, value)
@@ -67,24 +71,15 @@ func readIfThere(ctx context.Context, host conn.Reader, file string) ([]byte, er
 	return text, err
 }
 
-// readEarlier returns the origin of the timer that the job replaces; nil if there is none. It refuses to replace
+// findOrigin returns the origin of the timer that the job replaces; nil if there is none. It refuses to replace
 // the timer of another cluster that has the same name.
-func readEarlier(ctx context.Context, host conn.Host, job schedule.Job, s timers.Subject) (*timers.Origin, error) {
-	text, err := readIfThere(ctx, host, job.Origin())
-	if err != nil {
-		return nil, err
-	}
-	earlier := timers.ParseOrigin(text)
+func (t installedTimer) findOrigin(host conn.Reader, job schedule.Job, s timers.Subject) (*timers.Origin, error) {
+	earlier := t.origin
 	if earlier == nil { // an earlier release has left only the inventory
-		file := job.Settings() + "/inventory.hcl"
-		if text, err = readIfThere(ctx, host, file); err != nil {
-			return nil, err
-		}
-		inv, found := inventory.Load(file, text)
-		if found.HasErrors() {
+		c := t.cluster
+		if c == nil {
 			return nil, nil // there is none, or it is damaged and will be replaced
 		}
-		c := inv.Clusters[0]
 		earlier = &timers.Origin{Cluster: c.Name, ClusterID: c.ID, Endpoints: c.Endpoints}
 	}
 	if earlier.IsFor(s) {

@@ -65,9 +65,9 @@ func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.C
 	return c, now.write(filepath.Join(state, observationFile))
 }
 
-// FollowRestores is Follow for a recorder, which has to go on after a restore although nobody has corrected the inventory
-// yet. So it also accepts a new ID instead of a stated one, but only after it has seen the stated cluster itself, and only
-// if each member of the new cluster has the name of a member of the last time.
+// FollowRestores is Follow for a recorder or a backup timer, which have to go on after a restore although nobody has
+// corrected the inventory yet. So it also accepts a new ID instead of a stated one, but only if the stated cluster was seen,
+// at the installation or later, and only if each member of the new cluster has the name of a member of the last time.
 func (o *Origin) FollowRestores(c engine.Cluster, state string, survey Survey) (engine.Cluster, error) {
 	last := o.readObservation(c, state)
 	if c.ID == "" || len(last.Names) == 0 {
@@ -90,7 +90,7 @@ const observationFile = "members.json"
 
 // readObservation returns what the state folder has for this origin, or else what was known at its installation.
 func (o *Origin) readObservation(c engine.Cluster, state string) observation {
-	first := observation{Origin: conn.HashText(o.Text()), ID: o.ClusterID, Endpoints: c.Endpoints}
+	first := observation{Origin: conn.HashText(o.Text()), ID: o.ClusterID, Endpoints: c.Endpoints, Names: o.Members}
 	var kept observation
 	if text, err := os.ReadFile(filepath.Join(state, observationFile)); err == nil && json.Unmarshal(text, &kept) == nil && kept.Origin == first.Origin {
 		return kept

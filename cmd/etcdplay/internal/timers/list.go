@@ -27,6 +27,8 @@ type Timer struct {
 	Recorder *Recorder `json:"recorder,omitempty"` // nil without a continuous backup
 
 	Origin *Origin `json:"-"` // nil for a fleet run, and for a timer of an earlier release
+
+	installed time.Time // when the file of Origin was written; zero if that is not known
 }
 
 // Recorder is the service of a continuous backup beside a timer.
@@ -48,6 +50,18 @@ func (t *Timer) Compare(on string, s Subject) {
 	}
 }
 
+// DescribeDifference returns sentences about the result of Compare. Digests do not show which side is newer, so the
+// sentences say whom to ask.
+func (t *Timer) DescribeDifference() string {
+	o := t.Origin
+	installed := "It was installed"
+	if !t.installed.IsZero() {
+		installed += " at " + t.installed.Format("2006-01-02 15:04Z")
+	}
+	return fmt.Sprintf("The %s differs from your inventory in: %s. %s by %s on %s, from %s. etcdplay cannot tell which side is newer.",
+		o.Title(), strings.Join(t.Outdated, ", "), installed, cmp.Or(o.Operator, "an unrecorded user"), cmp.Or(o.Machine, "an unknown machine"), o.Inventory)
+}
+
 // listScript prints what is known of the timers of etcdplay and of their services, also of those of the
 // user. The files have those that systemd has not loaded. Only root can read how the last run has ended.
 // $1 is the pattern of their names, and $2 the name of the file with that result.
@@ -67,7 +81,7 @@ for f in /var/lib/$1/"$2"; do
 done
 for f in /opt/$1/origin.json; do
   d=${f%/*}
-  [ -r "$f" ] && printf '\nId=%s.timer\nOrigin=%s\n' "${d##*/}" "$(tr -d '\n' <"$f")"
+  [ -r "$f" ] && printf '\nId=%s.timer\nInstalled=%s\nOrigin=%s\n' "${d##*/}" "$(stat -c %Y "$f")" "$(tr -d '\n' <"$f")"
 done
 exit 0
 `
@@ -122,6 +136,9 @@ func parseList(text string) (all []Timer) {
 			Next: parseTimestamp(p["NextElapseUSecRealtime"]), Origin: ParseOrigin([]byte(p["Origin"])),
 		}
 		t.Last, t.Result = findResult(p, units[name+".service"])
+		if seconds, err := strconv.ParseInt(p["Installed"], 10, 64); err == nil {
+			t.installed = time.Unix(seconds, 0).UTC()
+		}
 		t.Recorder = findRecorder(t, units)
 		all = append(all, t)
 	}

@@ -39,6 +39,10 @@ type Origin struct {
 	Spares    []string          `json:"spares"`  // client URLs of the hosts that belonged to no cluster
 	Digests   map[string]string `json:"digests"` // see Subject.Digests
 	Notices   []engine.Notice   `json:"notices"` // of the copy, for the case that it cannot be read
+
+	// Earlier releases have not recorded these.
+	Operator string   `json:"operator,omitempty"` // who has installed the timer
+	Members  []string `json:"members,omitempty"`  // the names that the members had in etcd, sorted
 }
 
 // Job returns the job, as far as its names and paths need it.
@@ -197,6 +201,11 @@ func (o *Origin) HasOldCertificates(s Subject) bool {
 	return o.isFrom(s) && then != "" && now != "" && then != now
 }
 
+// HasSameBackups reports whether two timers were installed with the same backup blocks.
+func (o *Origin) HasSameBackups(other *Origin) bool {
+	return o.Digests[partPlaces] == other.Digests[partPlaces]
+}
+
 // FindOutdated returns the parts in which the timer's copy differs from the inventory.
 func (o *Origin) FindOutdated(s Subject) []string {
 	now := s.Digests(true)
@@ -221,7 +230,7 @@ func (o *Origin) AssumeNoLogin() {
 	}
 }
 
-// DescribeOutdated returns a sentence about the result of FindOutdated.
+// DescribeOutdated returns a sentence about the result of FindOutdated, for the run that has just changed the cluster.
 func (o *Origin) DescribeOutdated(parts []string) string {
 	return "The " + o.Title() + " has a copy of the inventory that is outdated in: " + strings.Join(parts, ", ") + "."
 }

@@ -257,3 +257,28 @@ func TestIsAmong(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreBeforeFirstNight(t *testing.T) {
+	o := &Origin{ClusterID: "1", Members: []string{"a", "b"}}
+	for want, n := range map[string]network{"2": {"a": "2", "b": "2"}, "1": {"a": "2", "stranger": "2"}} {
+		c, err := o.FollowRestores(engine.Cluster{ID: "1", Endpoints: []string{"a", "b"}}, t.TempDir(), n.survey)
+		if err != nil || c.ID != want {
+			t.Errorf("%v: got %q, %v; want %q", n, c.ID, err, want)
+		}
+	}
+}
+
+func TestDescribeDifference(t *testing.T) {
+	for field, who := range map[string]string{`"operator": "ann",`: "ann", "": "an unrecorded user"} {
+		timer := parseList(`Id=etcdplay-backup-pg.timer
+Description=etcdplay run backup on cluster pg
+Installed=1798000000
+Origin={` + field + `"playbook": "backup", "on": "nas", "arguments": ["backup"], "machine": "laptop", "inventory": "/site.hcl"}`)[0]
+		timer.Outdated = []string{partPlaces}
+		want := "The timer of backup on nas differs from your inventory in: backup blocks. It was installed at 2026-12-23 04:26Z by " +
+			who + " on laptop, from /site.hcl. etcdplay cannot tell which side is newer."
+		if got := timer.DescribeDifference(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

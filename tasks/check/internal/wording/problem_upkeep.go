@@ -53,7 +53,8 @@ func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 	case diagnose.TimerMissing:
 		return say(p.Timer.Missing, "Install it again. If it was removed on purpose, run `"+p.Timer.Remove+"` instead.", p.Timer.Update)
 	case diagnose.TimerOutdated:
-		return say(p.Timer.Outdated+when(p.Timer.Failed, " Its last run has failed."), "Update the timer's copy of the inventory.", p.Timer.Update)
+		return say(p.Timer.Outdated+when(p.Timer.Failed, " Its last run has failed."),
+			"If a colleague has changed the inventory, get that version first. If your inventory is current, update the timer.", p.Timer.Update)
 	case diagnose.TimerOff:
 		return say(fmt.Sprintf("The timer of %s on %s is not active, so it starts nothing.", p.Timer.Playbook, p.Timer.Host),
 			fmt.Sprintf("Start it as root on %s: systemctl enable --now %s.timer.", p.Timer.Host, p.Timer.Unit))
