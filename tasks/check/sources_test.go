@@ -100,17 +100,3 @@ func TestServingClusterIsLeftToPerson(t *testing.T) {
 		}
 	}
 }
-
-func TestBackupOfOddMemberIsNamed(t *testing.T) {
-	f := withData(3)
-	for _, d := range f.cutPower() {
-		damage(d)
-	}
-	f.addBackup(30)
-	odd := f.Sources.Sources[0]
-	odd.Name, odd.Title, odd.Revision, odd.IsOfOddMember = "odd", "the odd backup", 45, true
-	f.Sources.Sources = append(f.Sources.Sources, odd)
-	if cost := firstRemedy(f).Cost; !strings.Contains(cost, "Later writes are in the odd backup (revision 45)") {
-		t.Errorf("got %q, want the backup that was passed over", cost)
-	}
-}

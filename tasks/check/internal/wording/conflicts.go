@@ -51,19 +51,5 @@ func (w Writer) describeUncounted(r diagnose.Remedy) string {
 		}
 	}
 	return when(r.IsLossUncounted, " This check cannot count those writes.") +
-		when(len(wals) > 0, " The entries in "+prose.List(wals)+" were not compared, and may be further writes.") +
-		w.describePassedOver(r)
-}
-
-// describePassedOver names the newest backup that has more revisions than the source of a recovery, and is not trusted.
-func (w Writer) describePassedOver(r diagnose.Remedy) string {
-	reached := r.Revision
-	if r.Source != nil {
-		reached = r.Source.Revision
-	}
-	odd := w.Sources.Filter(func(s sources.Source) bool { return s.IsOfOddMember && s.MayBeOf(w.ID) && s.Revision > reached }).FindEnd()
-	if odd == nil {
-		return ""
-	}
-	return " Later writes are in " + nameSource(*odd) + ", but its member's data has differed from that of other members."
+		when(len(wals) > 0, " The entries in "+prose.List(wals)+" were not compared, and may be further writes.")
 }
