@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check"
@@ -43,7 +44,7 @@ func TestTrips(t *testing.T) {
 		}
 		count("check", 12) // four measure the speed; one looks for unused data, because this cluster has no keys
 	})
-	countTrips(t, "restart", line, planAndRun(b, 21, 42+noteTrips))
+	countTrips(t, "restart", line, planAndRun(b, 21, 42))
 	failed, err := box.Host(t.Context(), "demo-etcd-2")
 	if err == nil {
 		err = failed.Units().Stop(t.Context(), box.Unit())
@@ -52,11 +53,18 @@ func TestTrips(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
-	countTrips(t, "replace", line, planAndRun(b, 20, 85+noteTrips))
+	countTrips(t, "replace", line, planAndRun(b, 20, 85))
 }
 
 // noteTrips is what the run note may cost: one trip before the first change, and one at the end.
 const noteTrips = 2
+
+// countNoteTrips counts the requests for the notes of one host, apart from one that is sent beside the first survey.
+func countNoteTrips(timeline []string) int {
+	return lists.Count(timeline, func(line string) bool {
+		return strings.Contains(line, "demo-etcd-1 run notes") && strings.Fields(line)[0] != "0.0"
+	})
+}
 
 // counted is a test in a bubble. count ends a part of it, which may have taken so many trips.
 type counted func(t *testing.T, env runs.Env, count func(what string, most int))
@@ -114,6 +122,9 @@ func countInBubble(t *testing.T, l *farLine, test counted) {
 				report = t.Errorf
 			}
 			report("%s: got %d trips, want at most %d\n%s", what, got, most, strings.Join(l.timeline, "\n"))
+			if got := countNoteTrips(l.timeline); got > noteTrips {
+				t.Errorf("%s: got %d trips for run notes, want at most %d", what, got, noteTrips)
+			}
 			l.begun, l.timeline = time.Now(), nil
 		})
 	})
