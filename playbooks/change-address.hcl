@@ -30,6 +30,7 @@ variable "allow_downtime" {
   description = "Restart a member even if the cluster accepts no writes without it. A single member is always restarted."
 }
 
+include "recovery/lost-members" {}
 include "recovery/other-cluster" {}
 include "recovery/survivor" {}
 include "short-timeout" {}
@@ -127,6 +128,7 @@ phase "start" {
 
   task "etcd_remains" "after_start" {
     lost          = var.lost[*].name
+    lost_members  = var.lost_members
     survivor      = var.survivor == null ? null : var.survivor.name
     even_if_other = var.even_if_other
   }
@@ -163,6 +165,7 @@ phase "recover" {
     source = "recover-quorum-v3.hcl"
     with = {
       lost           = var.lost
+      lost_members   = var.lost_members
       survivor       = var.survivor
       even_if_behind = var.even_if_behind
       even_if_other  = var.even_if_other

@@ -118,9 +118,10 @@ phase "force" {
 
   # 6. systemctl start
   task "etcd2_force_new_cluster" "alone" {
-    lost      = var.lost[*].name
-    endpoints = local.endpoints
-    timeout   = var.health_timeout
+    lost         = var.lost[*].name
+    lost_members = var.lost_members
+    endpoints    = local.endpoints
+    timeout      = var.health_timeout
   }
 
   # 7. etcdctl member list, and cluster-health

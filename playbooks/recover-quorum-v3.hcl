@@ -35,6 +35,7 @@ phase "evidence" {
 
   task "etcd_remains" "before" {
     lost          = local.lost
+    lost_members  = var.lost_members
     survivor      = var.survivor == null ? null : var.survivor.name
     even_if_other = var.even_if_other
   }
@@ -133,6 +134,7 @@ phase "restore" {
       snapshot_on            = [for h in cluster.members : h if h.name == task.best.host][0]
       snapshot_from_data_dir = true
       lost                   = var.lost
+      lost_members           = var.lost_members
       hosts                  = var.hosts
       grow                   = var.grow
       even_if_alarm          = var.even_if_alarm

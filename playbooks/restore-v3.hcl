@@ -52,6 +52,7 @@ phase "evidence" {
 
   task "etcd_remains" "before" {
     lost          = local.lost
+    lost_members  = var.lost_members
     survivor      = local.is_own_data ? local.given_host : null
     even_if_other = var.even_if_other
   }
@@ -161,6 +162,7 @@ phase "replace" {
     wal_dir         = local.wal_dirs[target.name]
     initial_cluster = local.initial_cluster
     lost            = local.lost
+    lost_members    = var.lost_members
     endpoints       = var.quarantine ? local.endpoints : null
   }
 

@@ -16,7 +16,7 @@ headline {
 
 variable "run" {
   type        = string
-  description = "The ID of the run that did the restore, as `etcdplay runs` lists it."
+  description = "The ID of the run that did the restore, as `etcdplay runs` lists it. Its beginning or its last four characters are enough."
 }
 
 variable "lost" {

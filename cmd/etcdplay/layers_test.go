@@ -126,6 +126,7 @@ var layers = []layer{
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/internal/recorder", ours: append([]string{"engine/journal", "tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
+	{path: "tasks/internal/oldcluster", ours: append([]string{"tasks/onhost"}, tasksMay...), others: []string{"github.com/zclconf/go-cty"}},
 	{path: "tasks/internal/v2data", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/onhost"}, tasksMay...), others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/binding", ours: []string{"engine", "engine/world", "tasks/etcd/memberlist", "tasks/internal"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
 	{path: "tasks/internal/snapstream", others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
@@ -142,7 +143,7 @@ var layers = []layer{
 	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/etcd", "tasks/internal/recorder", "tasks/onhost", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync", "go.etcd.io/etcd/api/v3", "google.golang.org/grpc", "google.golang.org/protobuf/proto"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
 	{path: "tasks/snapshot/internal/dbfile", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/packing", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
-	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
+	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/internal/oldcluster", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{path: "tasks/snapshot", ours: append(tasksMay, "engine/journal", "tasks/snapshot/", "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/internal/survey", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress/zstd", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
 	{path: "tasks/salvage/internal", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "google.golang.org/protobuf"}},
 	{path: "tasks/salvage", ours: append([]string{"engine/journal", "tasks/salvage/", "tasks/backup", "tasks/internal/packing", "tasks/onhost"}, tasksMay...)},
@@ -213,7 +214,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/binding", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keydiff", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/binding", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keydiff", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data", "tasks/internal/oldcluster"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/prometheus/",

@@ -114,6 +114,8 @@ type ResumeOptions struct {
 	Stop        <-chan struct{}
 	Invocation  Invocation
 	Scrub       *Scrubber
+	// Losses are those of the plan for the rest of the run. Resume asks about them before it changes anything.
+	Losses []engine.Loss
 }
 
 // Fleet is the fleet run that a run is a part of.

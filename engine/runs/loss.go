@@ -8,6 +8,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 )
 
+// LaterWritesPrefix begins the confirmation for writes that a cluster has accepted while a run was interrupted.
+const LaterWritesPrefix = history.LaterWritesPrefix
+
 // confirmLoss has the operator accept a loss, unless that was done in this run already.
 func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) (hasAsked bool, err error) {
 	r.confirming.Lock()
@@ -35,7 +38,7 @@ func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) (hasAsked bo
 
 // checkLoss asks about a loss that the plan could not foresee, such as that of keys which were written since.
 func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) (hasAsked bool, err error) {
-	if !x.t.Type.MayLose() || !x.past.Head.ConfirmsLosses {
+	if !x.t.Type.MayLose() {
 		return false, nil
 	}
 	x.mu.Lock()

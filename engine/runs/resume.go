@@ -28,6 +28,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 	if m.past.End != nil {
 		return m.finishClosedRun(ctx)
 	}
+	m.past.Head.Losses = append(m.past.Head.Losses, opts.Losses...)
 	return m.run(ctx)
 }
 

@@ -36,15 +36,16 @@ func forceNewClusterType() *engine.Type {
 		Effect: engine.Destroy, Where: engine.OnHost, Timeout: 5 * time.Minute, Surveyed: true, Usual: engine.Usual{Seconds: 3},
 		Check:   func(a forceArgs) error { return a.check() },
 		Observe: observeForce, Plan: planForce, Precheck: precheckForce, Guard: guardForce, Apply: applyForce,
-		Settle: settleForce, Verify: verifyForce, Advance: advanceForce,
+		Settle: settleForce, Verify: verifyForce, Advance: advanceForce, Loses: findLossOfForce,
 	})
 }
 
 // forceArgs is the arguments of etcd2_force_new_cluster.
 type forceArgs struct {
-	Unit    string   `play:"unit,cluster,unit,nosecret" doc:"The unit of etcd. Its settings have to contain ETCD_FORCE_NEW_CLUSTER=true."`
-	DataDir string   `play:"data_dir,cluster,abspath,nosecret" doc:"The member's data directory."`
-	Lost    []string `play:"lost" default:"none" doc:"Names of hosts that are permanently lost, and not connected to. On every other host of the inventory, etcd has to be stopped and masked, by systemd_unit with state = \"masked\" or systemctl mask."`
+	Unit        string   `play:"unit,cluster,unit,nosecret" doc:"The unit of etcd. Its settings have to contain ETCD_FORCE_NEW_CLUSTER=true."`
+	DataDir     string   `play:"data_dir,cluster,abspath,nosecret" doc:"The member's data directory."`
+	Lost        []string `play:"lost" default:"none" doc:"Names of hosts that are permanently lost, and not connected to. On every other host of the inventory, etcd has to be stopped and masked, by systemd_unit with state = \"masked\" or systemctl mask."`
+	LostMembers []string `play:"lost_members,nosecret" doc:"Names or IDs of members that the inventory omits, and that are permanently lost. No member may answer at their peer URLs." default:"none"`
 	Reach
 }
 
@@ -68,7 +69,8 @@ type forceState struct {
 	Held       map[string]string `json:"held"`      // for each host on which etcd may run or start, the reason
 	Answering  []string          `json:"answering"` // hosts on whose peer port something listens
 
-	limit time.Duration // TimeoutStartSec; zero if there is none
+	limit   time.Duration // TimeoutStartSec; zero if there is none
+	omitted world.Verdict
 }
 
 func observeForce(ctx context.Context, l engine.Look, a forceArgs) (s forceState, err error) {
@@ -85,6 +87,9 @@ func observeForce(ctx context.Context, l engine.Look, a forceArgs) (s forceState
 		}
 	}
 	s.Held, s.Answering = checkOtherHosts(ctx, l, a)
+	if !l.Began.IsZero() { // a plan has precheckForce
+		s.omitted = a.findOmitted(ctx, l, world.Cluster{}).Judge(a.LostMembers)
+	}
 	return s, nil
 }
 
@@ -150,8 +155,9 @@ func planForce(p engine.Planning, a forceArgs, s forceState) (engine.Planned, fo
 	return planned, r
 }
 
-// precheckForce refuses a member that would not serve the v2 API, over which the new cluster is verified.
-func precheckForce(ctx context.Context, l engine.Look, a forceArgs, _ *world.World) error {
+// precheckForce refuses a member that would not serve the v2 API, over which the new cluster is verified. It
+// also finds the members that the inventory omits.
+func precheckForce(ctx context.Context, l engine.Look, a forceArgs, w *world.World) error {
 	if l.Host == nil {
 		return nil
 	}
@@ -175,7 +181,7 @@ func precheckForce(ctx context.Context, l engine.Look, a forceArgs, _ *world.Wor
 		return engine.Definite(fmt.Errorf("etcd on %s does not serve the v2 API. To keep v2 keys, set ETCD_ENABLE_V2=true there, and restart etcd. "+
 			"If the cluster has no v2 keys, use %s", host, advice.Run("recover-quorum-v3")))
 	}
-	return nil
+	return a.findOmitted(ctx, l, w.Cluster).Precheck(l, a.LostMembers)
 }
 
 func guardForce(host string, a forceArgs, s forceState, _ *world.World) world.Verdict {
@@ -200,7 +206,7 @@ func guardForce(host string, a forceArgs, s forceState, _ *world.World) world.Ve
 		log.Text = fmt.Sprintf("%s on %s contains no WAL, so etcd would create an empty cluster without an error", a.DataDir, host)
 		log.Help = "set data_dir to the directory with the member's data, or choose another member"
 	}
-	return world.Verdict{Checks: []world.Check{forces, stopped, log, s.checkAtRest()}}
+	return world.Verdict{Checks: append([]world.Check{forces, stopped, log, s.checkAtRest()}, s.omitted.Checks...)}
 }
 
 // checkAtRest is Q12: no other member of the cluster runs or can be started.

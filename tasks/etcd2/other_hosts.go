@@ -9,7 +9,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 )
 
@@ -76,4 +79,18 @@ func whyNotAtRest(ctx context.Context, r conn.Reader, host string, c engine.Clus
 		return q.Text
 	}
 	return ""
+}
+
+func (a forceArgs) findOmitted(ctx context.Context, l engine.Look, live world.Cluster) oldcluster.Omitted {
+	return oldcluster.FindOmitted(ctx, l, lists.Without(l.Cluster.Members, a.Lost...), live)
+}
+
+// findLossOfForce finds the writes that the other members have accepted since an interruption. The survivor may lack them.
+func findLossOfForce(ctx context.Context, l engine.Look, a forceArgs, _ *world.World) engine.Loss {
+	consent := oldcluster.ReadConsent(l)
+	if consent == nil || l.Host == nil {
+		return engine.Loss{}
+	}
+	others := lists.Without(l.Cluster.Members, l.Host.Name())
+	return consent.FindLaterWrites(ctx, l, lists.Without(others, a.Lost...))
 }

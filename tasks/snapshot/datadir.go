@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -121,6 +122,9 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 	}
 	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
+	}
+	if dir == l.Cluster.DataDir {
+		oldcluster.NoteMembership(l, datadir.MembershipOf(&h))
 	}
 	h.Outline = nil // a run records what it has observed, and must not record a user's key
 	i, err := statPath(ctx, l.Host, dir)

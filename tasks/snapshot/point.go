@@ -86,7 +86,9 @@ type restorePoint struct {
 
 const pointFormat = 1
 
-func pointPath(dataDir, run string) string { return dataDir + ".restore-point-" + run + ".json" }
+const pointInfix = ".restore-point-"
+
+func pointPath(dataDir, run string) string { return dataDir + pointInfix + run + ".json" }
 
 // hasSeparateWAL reports whether the WAL does not move with the data.
 func (p restorePoint) hasSeparateWAL() bool { return p.WALDir != "" && !isWithin(p.WALDir, p.Data) }

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 )
@@ -51,8 +52,8 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 				s.Cluster = survey.Cluster(ctx, l, own)
 			}
 		}
-		markUnstarted(ctx, l, s.Cluster.Members)
-		s.markStalled(ctx, l)
+		a.markAbsent(ctx, l, s.Cluster.Members)
+		s.markStalled(ctx, l, a)
 		switch {
 		case s.packageError() != nil:
 			return s, s.packageError()
@@ -79,11 +80,12 @@ func (s observation) mayBecomeClear() bool {
 	return state == world.NoLeader || (state == world.QuorumUnknown && restarted)
 }
 
-// markUnstarted counts a member as down that has never started, is on none of the hosts that are read,
+// markAbsent counts a member as down that has never started or is declared lost, is on none of the hosts that are read,
 // and accepts no connection at its peer URLs.
-func markUnstarted(ctx context.Context, l engine.Look, members []world.Member) {
+func (a clusterArgs) markAbsent(ctx context.Context, l engine.Look, members []world.Member) {
 	for i, m := range members {
-		if m.Name == "" && !slices.Contains(l.Cluster.Members, m.Host) && l.Dial != nil {
+		mayBeAbsent := m.Name == "" || (oldcluster.IsNamed(m, a.LostMembers) && m.Standing == world.MayServe)
+		if mayBeAbsent && !slices.Contains(l.Cluster.Members, m.Host) && l.Dial != nil {
 			if at, _, err := inspect.FindListener(ctx, l.Dial, m.PeerURLs, dialTimeout); at == "" && err == nil {
 				members[i].Standing = world.Down
 			}
@@ -92,12 +94,12 @@ func markUnstarted(ctx context.Context, l engine.Look, members []world.Member) {
 }
 
 // markStalled judges each etcd that runs by its data, if nothing else decides.
-func (s observation) markStalled(ctx context.Context, l engine.Look) {
+func (s observation) markStalled(ctx context.Context, l engine.Look, a clusterArgs) {
 	if s.Cluster.Refused || s.quorumState() != world.QuorumUnknown {
 		return
 	}
 	data := lists.Map(s.readOpenData(ctx, l), func(d Holdings) quorum.OpenData { return d.ForQuorum() })
-	quorum.MarkStalled(s.Hosts, data, l.Cluster.PeerURLs, func(members []world.Member) { markUnstarted(ctx, l, members) })
+	quorum.MarkStalled(s.Hosts, data, l.Cluster.PeerURLs, func(members []world.Member) { a.markAbsent(ctx, l, members) })
 }
 
 // readOpenData reads, in parallel, the data of each host on which etcd runs. It is zero where that is not possible.

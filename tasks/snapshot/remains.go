@@ -33,7 +33,8 @@ func Remains() *engine.Type {
 }
 
 type clusterArgs struct {
-	Lost []string `play:"lost" doc:"Names of hosts that are permanently lost. etcdplay does not log in there, but checks whether a member answers at their peer URLs." default:"none"`
+	Lost        []string `play:"lost" doc:"Names of hosts that are permanently lost. etcdplay does not log in there, but checks whether a member answers at their peer URLs." default:"none"`
+	LostMembers []string `play:"lost_members,nosecret" doc:"Names or IDs of members that the inventory omits, and that are permanently lost. No member may answer at their peer URLs." default:"none"`
 
 	Survivor       string `play:"survivor" doc:"The name of a host whose data is that of the cluster. It counts only if the inventory has no id." default:"none"`
 	EvenIfOther    bool   `play:"even_if_other" doc:"Count an etcd that runs on the data of another cluster as down. Without the inventory's id and a survivor, the cluster is that of most hosts' data." default:"false"`

@@ -11,13 +11,11 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
-	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 // Swap replaces a member's data directory with a restored one.
@@ -28,12 +26,13 @@ func Swap() *engine.Type {
 			"cluster with a new one, so it is refused unless no member of the old cluster runs or can start: on each host of " +
 			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A WAL outside the " +
 			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
-			"DATA_DIR/member.NAME: then only its directory member is replaced. If the old cluster has v2 keys, the run needs the typed confirmation \"lose the v2 keys\".",
+			"DATA_DIR/member.NAME: then only its directory member is replaced. If the old cluster has v2 keys, the run needs the typed confirmation \"lose the v2 keys\". " +
+			"A resumed run also needs a confirmation for the writes since its interruption. Members that the inventory omits must not answer, nor be enough for a quorum.",
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.75}, Aside: []string{"aside", "aside_log"},
 		Check: checkSwap, Observe: observeSwap, Plan: planSwap, Guard: guardSwap, Apply: applySwap,
 		Settle: settleSwap, Verify: verifySwap, Advance: advanceSwap,
-		Footprint: footprintOfSwap, Loses: findLossOfSwap,
+		Footprint: footprintOfSwap, Precheck: precheckSwap, Loses: findLossOfSwap,
 	})
 }
 
@@ -45,6 +44,7 @@ type swapArgs struct {
 	WALDir         *string  `play:"wal_dir,abspath,nosecret" doc:"The directory of the member's WAL, if etcd runs with --wal-dir, as in etcd_snapshot_restore." default:"member/wal in the data directory"`
 	Endpoints      []string `play:"endpoints,url" doc:"Client URLs of the new cluster, if they differ from the inventory's, as during a quarantine." default:"those of the inventory"`
 	Lost           []string `play:"lost" doc:"Names of hosts that are permanently lost. They need not be stopped, but no member may answer there." default:"none"`
+	LostMembers    []string `play:"lost_members,nosecret" doc:"Names or IDs of members that the inventory omits, and that are permanently lost. No member may answer at their peer URLs." default:"none"`
 }
 
 type swapResults struct {
@@ -63,6 +63,8 @@ type swapState struct {
 	Ours       bool                 `json:"ours"`  // the data directory has the marker of this run
 	Hosts      []world.HostEvidence `json:"hosts"`
 	Restorings []world.Restoring    `json:"same"` // what each host was restored from
+
+	omitted world.Verdict
 }
 
 func (a swapArgs) dataDir(c engine.Cluster) string { return ptr.Or(a.DataDir, c.DataDir) }
@@ -104,6 +106,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 	s.Hosts, _, err = inspectHosts(ctx, l, a.Lost, l.Began.IsZero()) // a plan has to notice the settings that it changes
 	reading.Wait()
 	s.Looked = err == nil
+	s.omitted = a.judgeOmitted(ctx, l, s.Hosts)
 	return s, cmp.Or(err, readErr)
 }
 
@@ -203,19 +206,12 @@ func planSwap(p engine.Planning, a swapArgs, s swapState) (engine.Planned, swapR
 	return planned, r
 }
 
-// findLossOfSwap is for the first swap of a restore, which ends the old cluster on all hosts.
-func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) engine.Loss {
-	if w.Cluster.Replaced {
-		return engine.Loss{}
-	}
-	return v2data.FindLoss(ctx, l, w.Cluster, lists.Without(l.Cluster.Members, a.Lost...), nil)
-}
-
 func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Verdict) {
 	if !s.Looked || s.isDone() {
 		return v
 	}
 	v.Checks = append(v.Checks, w.Cluster.MayReplace(s.Hosts, false).Checks...)
+	v.Checks = append(v.Checks, s.omitted.Checks...)
 	v.Checks = append(v.Checks, world.MaySwap(world.Replacing{
 		Host: host, Data: s.Data.Exists && s.Restored.Exists, Mount: s.Data.Mount, Aside: s.Aside.Exists, OneFS: s.OneFS, Restored: s.Whole,
 	}).Checks...)

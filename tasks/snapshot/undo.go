@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
@@ -33,7 +34,7 @@ func undoType() *engine.Type {
 }
 
 type undoArgs struct {
-	Run           string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore."`
+	Run           string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore, or its beginning or end."`
 	Lost          []string `play:"lost" doc:"Names of hosts that are permanently lost. No member may answer there." default:"none"`
 	EvenIfWritten bool     `play:"even_if_written" doc:"Undo the restore even if clients have written to the restored cluster, or may have. The old cluster does not have these writes." default:"false"`
 }
@@ -65,13 +66,16 @@ func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (undoState, err
 	if !isChecked {
 		return s, fmt.Errorf("%s must be one of the inventory's members, and not be listed as lost", l.Host.Name())
 	}
-	hosts, err := readRestoredHosts(ctx, l, a.Run, a.Lost)
+	hosts, err := readRestoredHosts(ctx, l, s.own.data.run, a.Lost)
 	s.verdict = hosts.mayUndo(a.EvenIfWritten)
 	return s, err
 }
 
 // observeHost reads what is left to do on the task's own host.
 func (a undoArgs) observeHost(ctx context.Context, l engine.Look) (s undoState, err error) {
+	if a.Run, err = completeRunID(ctx, l, a.Run, a.Lost); err != nil {
+		return s, err
+	}
 	s.own.Host, s.own.Looked = l.Host.Name(), true
 	if err := s.own.readFiles(ctx, l, a.Run); err != nil {
 		return s, err
@@ -115,16 +119,29 @@ func footprintOfUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoState
 	return f
 }
 
-// findLossOfUndo finds the v2 keys that clients have written to the restored cluster. They do not raise its revision.
+// findLossOfUndo finds the writes since an interruption, and the v2 keys of the restored cluster, which do not raise its revision.
 func findLossOfUndo(ctx context.Context, l engine.Look, a undoArgs, w *world.World) engine.Loss {
 	if l.Host == nil {
 		return engine.Loss{}
+	}
+	a.Run, _ = completeRunID(ctx, l, a.Run, a.Lost) // the task's observation reports the error
+	if loss := a.findLaterWrites(ctx, l); loss.Typed != "" {
+		return loss
 	}
 	marker, isRestored, err := readMarker(ctx, l.Host, l.Cluster.DataDir)
 	if err != nil || !isRestored || marker.Run != a.Run { // the task's observation reports the error
 		return engine.Loss{}
 	}
 	return v2data.FindLoss(ctx, l, w.Cluster, []string{l.Host.Name()}, nil)
+}
+
+func (a undoArgs) findLaterWrites(ctx context.Context, l engine.Look) engine.Loss {
+	consent := oldcluster.ReadConsent(l)
+	if consent == nil || !a.EvenIfWritten { // without it, the guard refuses any write
+		return engine.Loss{}
+	}
+	hosts, _ := readRestoredHosts(ctx, l, a.Run, a.Lost) // no plan has changed these hosts
+	return consent.FindLaterWrites(ctx, l, hosts.names(restoredHost.hasNewData))
 }
 
 func guardUndo(_ string, _ undoArgs, s undoState, _ *world.World) world.Verdict { return s.verdict }

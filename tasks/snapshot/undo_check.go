@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/survey"
 )
@@ -30,7 +31,7 @@ func undoCheckType() *engine.Type {
 }
 
 type undoCheckArgs struct {
-	Run        string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore."`
+	Run        string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore, or its beginning or end."`
 	Lost       []string `play:"lost" doc:"Names of hosts that are permanently lost." default:"none"`
 	ClientURLs []string `play:"client_urls,url" doc:"The client URLs of all members once the restore is complete." default:"none: formed is false"`
 	Endpoints  []string `play:"endpoints,url" doc:"Further client URLs of the restored cluster, as during a quarantine." default:"none"`
@@ -45,6 +46,10 @@ type undoCheckResults struct {
 	Instead   string   `play:"instead" doc:"If a later job keeps the old cluster from returning: how to restore its data into the present one. Otherwise empty."`
 	Running   []string `play:"running" doc:"The hosts on which etcd runs now."`
 	Unmasked  []string `play:"unmasked" doc:"The hosts on which etcd is not masked now."`
+
+	ClusterID string `play:"cluster_id" doc:"The ID of the restored cluster, hex; empty if none of its WALs was read."`
+	Term      uint64 `play:"term" doc:"The raft term of the last entry that was checked for writes."`
+	Index     uint64 `play:"index" doc:"The index of that entry."`
 
 	OldClusterID string   `play:"old_cluster_id" doc:"The ID of the old cluster, hex; empty if no restore point was read."`
 	OldToken     string   `play:"token" doc:"The token that the inventory had for the old cluster; empty if it is not known."` // the run journal would withhold "old_token" as a secret
@@ -64,7 +69,10 @@ func checkRunID(run string) error {
 	return nil
 }
 
-func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (undoCheckResults, error) {
+func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ undoCheckResults, err error) {
+	if a.Run, err = completeRunID(ctx, l, a.Run, a.Lost); err != nil {
+		return undoCheckResults{}, err
+	}
 	l.Cluster.ID = "" // either cluster may answer
 	cluster := survey.Cluster(ctx, l, lists.Union(endpointsWithout(l.Cluster, a.Lost), a.Endpoints))
 	hosts, err := readRestoredHosts(ctx, l, a.Run, a.Lost)
@@ -87,11 +95,15 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (undo
 		r.OldClusterID = cmp.Or(r.OldClusterID, h.point.ClusterID)
 		r.OldRevision = max(r.OldRevision, h.point.Revision)
 		r.OldToken = cmp.Or(r.OldToken, h.point.Token)
+		if h.usage != nil && h.usage.End.IsAfter(oldcluster.Position{Term: r.Term, Index: r.Index}) {
+			r.ClusterID, r.Term, r.Index = h.owner, h.usage.End.Term, h.usage.End.Index
+		}
 	}
 	if l.RunID == a.Run { // no other job has run since
 		return r, nil
 	}
-	if change := hosts.findLaterChange(l.Cluster, &cluster, a); change != "" {
+	change := cmp.Or(hosts.findLaterChange(l.Cluster, &cluster, a), hosts.findOmitted(ctx, l))
+	if change != "" {
 		r.Problems, r.Instead = []string{change + " since the restore"}, hosts.adviseRestore(ctx, l, a)
 	}
 	return r, nil

@@ -11,7 +11,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
@@ -49,6 +51,15 @@ func (all restoredHosts) findLaterChange(inventory engine.Cluster, live *world.C
 		}
 	}
 	return ""
+}
+
+// findOmitted is findLaterChange for members that only the data shows. The way back would leave them running.
+func (all restoredHosts) findOmitted(ctx context.Context, l engine.Look) string {
+	omitted := oldcluster.FindOmitted(ctx, l, all.names(restoredHost.hasNewData), world.Cluster{}).Members
+	if len(omitted) == 0 {
+		return ""
+	}
+	return "the inventory omits " + prose.List(lists.Map(omitted, world.Member.Label)) + ", which the cluster has gained"
 }
 
 func areOtherReleases(a, b string) bool {

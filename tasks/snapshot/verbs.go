@@ -32,6 +32,8 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-practice-copy", copyForPractice),
 		onhost.Define("data-dir", datadir.Read),
 		onhost.Define("data-dir-usage", datadir.ReadUsage),
+		onhost.Define("data-dir-members", datadir.ReadMembership),
+		onhost.Define("data-dir-later-writes", datadir.CountLaterWrites),
 		onhost.Define("data-dir-database", datadir.ReadDatabase),
 		onhost.Define("data-dir-log", datadir.ReadLog),
 		onhost.Define("data-dir-excerpt", datadir.ReadExcerpt),

@@ -27,6 +27,15 @@ func (w *planWalk) planLoss(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.loss = t.Type.Loses(ctx, w.env.NewLook(w.program, host), args, w.world)
 }
 
+// planDoubtfulLoss is planLoss for a task that would fail in the present state. A resumed run may still come to it, for
+// example after it has stopped the members again.
+func (w *planWalk) planDoubtfulLoss(ctx context.Context, t *engine.Task, e Entry, s *engine.Scope, args cty.Value) {
+	if w.resumed != nil && !w.isAbort() {
+		w.planLoss(ctx, t, &e, s, args)
+		w.resumed.doubtful = append(w.resumed.doubtful, e)
+	}
+}
+
 // listLosses gives the plan each loss once. The run asks about one that is not certain when it comes to that task.
 func (m *planner) listLosses() {
 	var entries []Entry
@@ -34,6 +43,7 @@ func (m *planner) listLosses() {
 		for _, loss := range m.resumed.past.Head.Losses {
 			entries = append(entries, Entry{loss: loss})
 		}
+		entries = append(entries, m.resumed.doubtful...)
 	}
 	var texts, listed []string
 	for _, e := range append(entries, m.plan.Entries...) {

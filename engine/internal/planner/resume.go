@@ -19,6 +19,8 @@ type pastRun struct {
 	dead map[string]error // hosts that did not answer, by name; "" is the cluster
 	// closes: the run is closed by an abort, and not resumed.
 	closes bool
+	// doubtful has the tasks that would fail in the present state, with their losses.
+	doubtful []Entry
 }
 
 // planPastRound plans one round of an earlier run.

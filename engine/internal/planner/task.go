@@ -20,8 +20,13 @@ import (
 )
 
 // planTask plans a task of a type with a Spec.
-func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, hostKnown bool) (cty.Value, error) {
+func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, hostKnown bool) (_ cty.Value, err error) {
 	args, _ := e.Args.UnmarkDeep()
+	defer func() {
+		if err != nil {
+			w.planDoubtfulLoss(ctx, t, *e, s, args)
+		}
+	}()
 	before, certain := w.budget()
 	state, err := w.observe(ctx, t, e, s, args, hostKnown)
 	if err != nil {

@@ -76,6 +76,7 @@ task "assert" "goes_furthest" {
 task "etcd_remains" "left" {
   when             = !var.even_if_healthy
   lost             = var.lost[*].name
+  lost_members     = var.lost_members
   frozen_may_serve = true
 }
 

@@ -44,4 +44,5 @@ variable "etcdctl" {
   description = "The path of etcdctl on the survivor, from the same version as its etcd. Default: searched in the usual directories."
 }
 
+include "recovery/lost-members" {}
 include "health-timeout" {}

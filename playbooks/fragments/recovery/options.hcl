@@ -31,6 +31,7 @@ variable "grow" {
   description = "Restore only the first host, then add the others one at a time. Otherwise all are restored in parallel from the same snapshot, which is faster."
 }
 
+include "recovery/lost-members" {}
 include "recovery/other-cluster" {}
 
 variable "even_if_alarm" {

@@ -7,6 +7,7 @@ package quorum
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -57,7 +58,7 @@ func Judge(c *world.Cluster, hosts []world.HostEvidence) Judgement {
 			"Correct its connection in the inventory; a host that answers is not lost", refusing.Host, refusing.Why)
 	case j.State == world.QuorumUnknown:
 		j.Obstacle = VotersMayServe
-		j.Why = describeUndecided(c, j.Undecided)
+		j.Why = describeUndecided(c, j.Undecided) + adviseOnOmitted(j.Undecided, hosts)
 	}
 	return j
 }
@@ -68,6 +69,20 @@ func describeUndecided(c *world.Cluster, voters []world.Voter) string {
 		reasons = append(reasons, c.Why)
 	}
 	return unclear + strings.Join(reasons, "; ") + ". Wait until they answer. If etcd hangs, stop its unit by hand: a stopped member counts as down"
+}
+
+// adviseOnOmitted returns a further sentence if voters are on none of the hosts.
+func adviseOnOmitted(voters []world.Voter, hosts []world.HostEvidence) string {
+	var names []string
+	for _, v := range voters {
+		if !slices.ContainsFunc(hosts, func(h world.HostEvidence) bool { return h.Host == v.Host }) {
+			names = append(names, v.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return ". If the members that the inventory omits are permanently lost, run the recovery with `--var lost_members=" + strings.Join(names, ",") + "`"
 }
 
 // CheckAtRest is Q12 for one host: no etcd runs there or can start, so the host cannot bring the old quorum back.

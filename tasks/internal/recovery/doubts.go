@@ -120,6 +120,8 @@ func (v view) doubtNewCluster(a Action, source *Machine) (Doubt, string) {
 		return IsLost, "a host does not answer, but may come back"
 	case anyHost(needsHostFixed):
 		return HostFirst, "a host cannot be read, or cannot run etcd now"
+	case !v.serves && !v.voters.AreTooFew() && v.has((*Machine).IsOmittedVoter):
+		return IsLost, "a voter that the inventory omits does not answer, but may come back"
 	case !v.serves && !v.voters.AreTooFew():
 		return Unproven, "enough voters may still have their data for a quorum"
 	case anyHost(func(m *Machine) bool { return m.NeedsInspection }):

@@ -62,6 +62,8 @@ func (m *Machine) findStanding() world.Standing {
 		return world.Leaderless
 	case m.NeverServed && !m.runs() && !isInInventory(m):
 		return world.Down
+	case m.IsOmittedVoter(): // a recovery declares it lost, and its plan checks the peer URLs
+		return world.Down
 	}
 	return world.MayServe
 }

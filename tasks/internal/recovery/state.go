@@ -139,6 +139,12 @@ func (m *Machine) HasMoved() bool { return m.Address != Same }
 // MayBeLost reports whether neither the host nor an etcd on it answers.
 func (m *Machine) MayBeLost() bool { return m.Host == Unread && m.Process == Unseen }
 
+// IsOmittedVoter reports whether a voter that has served does not answer, and has no host among the inventory's members.
+func (m *Machine) IsOmittedVoter() bool {
+	hasVoted := !m.Member.Learner && !m.NeverServed
+	return hasVoted && m.Role == Unlisted && m.Host == Absent && m.Process == Unseen
+}
+
 func (s State) has(is func(*Machine) bool) bool { return slices.ContainsFunc(s.Machines, is) }
 
 func (s State) count(is func(*Machine) bool) int { return lists.Count(s.Machines, is) }

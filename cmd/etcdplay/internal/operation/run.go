@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
@@ -98,6 +99,7 @@ func (op *Operation) runEngine(ctx context.Context, env runs.Env, p *Plan) runs.
 		}
 		return run(ctx, op.Program, env, op.Past, runs.ResumeOptions{
 			StateDir: op.state, AcceptChanges: op.AcceptChanges, AcceptDrift: op.AcceptDrift, Stop: op.stop, Invocation: op.Invocation, Scrub: op.Scrub,
+			Losses: p.listLosses(),
 		})
 	}
 	o := runs.RunOptions{
@@ -132,4 +134,11 @@ func (op *Operation) runEnv() runs.Env {
 		}
 	}
 	return env
+}
+
+func (p *Plan) listLosses() []engine.Loss {
+	if p == nil || p.Plan == nil {
+		return nil
+	}
+	return p.Losses
 }

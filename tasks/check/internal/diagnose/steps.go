@@ -132,7 +132,7 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 		r = j.remedyForJoin(s, host)
 	default:
 		r = j.remedyForNewCluster(s)
-		r.Lost = j.listLost()
+		r.Lost = append(j.listLost(), j.listOmittedVoters()...)
 		r.JoinLater = j.listLaterJoins(s)
 	}
 	r.Host = host

@@ -17,6 +17,9 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	if lost := append(j.listLost(), j.listLaterJoins(s)...); len(lost) > 0 {
 		vars = append(vars, "lost="+listHosts(lost))
 	}
+	if omitted := j.listOmittedVoters(); len(omitted) > 0 {
+		vars = append(vars, "lost_members="+listHosts(omitted))
+	}
 	source := s.On[0].Source
 	switch {
 	case s.Action == recovery.Force:
@@ -84,6 +87,12 @@ func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 // listLost returns the hosts that a new cluster would have to do without.
 func (j *judge) listLost() []string {
 	return hostsOn(lists.Filter(j.state.Machines, (*recovery.Machine).MayBeLost))
+}
+
+// listOmittedVoters returns the names of the voters that a new cluster would have to do without, and that have no host.
+func (j *judge) listOmittedVoters() []string {
+	omitted := lists.Filter(j.state.Machines, (*recovery.Machine).IsOmittedVoter)
+	return lists.Union(lists.Map(membersOf(omitted), world.Member.Label))
 }
 
 // listLaterJoins returns the reinstalled hosts that a recovery from a member's data leaves out. The cluster then serves

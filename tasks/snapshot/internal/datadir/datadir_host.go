@@ -28,6 +28,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -56,6 +57,12 @@ func Read(ctx context.Context, root onhost.Root, q Request) (a Answer, err error
 		a.Observation, err = readParts(ctx, root, q)
 	}
 	return a, err
+}
+
+// ReadMembership reads the member list in a data directory.
+func ReadMembership(ctx context.Context, root onhost.Root, dirs ondisk.Dirs) (oldcluster.Membership, error) {
+	o, err := readParts(ctx, root, Request{DataDir: dirs.Data, WALDir: dirs.WAL, SkipPages: true})
+	return MembershipOf(&o), err
 }
 
 // stampData returns a text that changes when any file of a member does. It is "" while etcd has the

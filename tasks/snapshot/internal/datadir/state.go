@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 )
 
@@ -80,10 +81,24 @@ func (o *Observation) ForQuorum() quorum.OpenData {
 		return data
 	}
 	data.IsWALCut = o.IsLogCut()
-	for _, m := range o.Outline.Members {
-		data.Members = append(data.Members, world.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
-	}
+	data.Members = MembershipOf(o).Members
 	return data
+}
+
+// MembershipOf returns the member list in the data.
+func MembershipOf(o *Observation) oldcluster.Membership {
+	list := oldcluster.Membership{Cluster: o.Cluster, Own: o.Member}
+	if o.Outline == nil {
+		return list
+	}
+	list.Index = o.Outline.Applied
+	if o.Snap <= list.Index { // the WAL continues the database
+		list.Index = max(list.Index, o.Commit)
+	}
+	for _, m := range o.Outline.Members {
+		list.Members = append(list.Members, world.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
+	}
+	return list
 }
 
 // Outline is what can be read of a database even while etcd has it locked. Its members are corrected

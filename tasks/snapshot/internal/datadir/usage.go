@@ -1,5 +1,7 @@
 package datadir
 
+import "github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
+
 // Usage is what a member's data shows of its use since it was created.
 type Usage struct {
 	HasWAL bool `json:"has_wal"`
@@ -11,4 +13,6 @@ type Usage struct {
 	Revocations int64 `json:"revocations"`
 	HadLeader   bool  `json:"had_leader"`
 	Revision    int64 `json:"revision"` // of the database; 0 if that cannot be read
+
+	End oldcluster.Position `json:"end"` // of the entries that were counted
 }

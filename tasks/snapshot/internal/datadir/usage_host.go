@@ -70,6 +70,7 @@ func (u *Usage) decode(w *walReader) error {
 			if err := proto.Unmarshal(r.Data, &e); err != nil {
 				return err
 			}
+			u.End.Term, u.End.Index = e.GetTerm(), e.GetIndex()
 			if e.GetType() == raftpb.EntryNormal {
 				u.count(e.GetData())
 			}
