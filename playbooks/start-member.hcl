@@ -5,7 +5,7 @@ playbook "start-member" {
 }
 
 headline {
-  text          = "start etcd on ${join(", ", plan.hosts)}, now and at each boot"
+  text          = "${local.left_job} on ${join(", ", plan.hosts)}${var.left_files == "" ? ", now and at each boot" : ""}"
   nothing_to_do = "etcd runs on these hosts, and starts at boot"
 }
 
@@ -42,7 +42,10 @@ locals {
 phase "survey" {
   description = "Check that each host has the data of its member."
 
-  task "etcd_service" "found" { on_all = var.hosts }
+  task "etcd_service" "found" {
+    on_all  = var.hosts
+    left_by = var.left_by
+  }
 
   task "assert" "may_start" {
     locked        = true
@@ -63,8 +66,12 @@ phase "survey" {
   }
 }
 
+# With left_files: keeps or reverts the settings and the binary that an unfinished run has changed.
+include "start-member/left" {}
+
 phase "start" {
   description = "Allow etcd to start, start it, and wait until the members serve."
+  when        = var.left_files != "unforce"
   on_all      = var.hosts
 
   task "chown" "own_data" {

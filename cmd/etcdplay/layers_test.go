@@ -79,7 +79,7 @@ var layers = []layer{
 	{path: inCheck + "factstest", ours: []string{inCheck + "facts", "engine", "engine/world", "tasks/etcd"}},
 	{path: inCheck + "flaws"},
 	{path: inCheck + "probe", ours: append([]string{inCheck + "facts", "tasks/etcdunit"}, tasksMay...)},
-	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "tasks/internal/neighbour", "engine/conn/ssh", "tasks/etcd2", "tasks/salvage", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/onhost", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
+	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "tasks/internal/neighbour", "engine/conn/ssh", "tasks/etcd2", "tasks/salvage", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/onhost", "tasks/program", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
 	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...)},
 	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/progress", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
 	{path: "tasks/check", ours: append([]string{inCheck, "tasks/internal/recovery", "tasks/backup", "tasks/configure", "tasks/etcd"}, tasksMay...)},

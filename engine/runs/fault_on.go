@@ -5,6 +5,7 @@ package runs
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strconv"
 	"sync"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 // dies there by SIGKILL when told: ETCDPLAY_KILL_AT=n is the n-th point, from 1;
 // ETCDPLAY_STOP_AT=n stops it there by SIGSTOP, as a machine that goes to sleep;
 // ETCDPLAY_KILL_COUNT=FILE gets a line with the name of each point reached.
+// With ETCDPLAY_KILL_MATCH=REGEXP, only the points whose names match count.
 //
 // For every task with an effect they are P1 before the intent is written, P2 in
 // the middle of writing it, P3 when it is on disk and nothing sent, P4 when
@@ -29,6 +31,9 @@ var points struct {
 func killPoint(name string) { tearPoint(name, func() {}) }
 
 func tearPoint(name string, tear func()) {
+	if !regexp.MustCompile(os.Getenv("ETCDPLAY_KILL_MATCH")).MatchString(name) {
+		return
+	}
 	points.mu.Lock()
 	defer points.mu.Unlock()
 	points.n++

@@ -113,7 +113,7 @@ func listFindings(d *diagnose.Diagnosis) (all []Finding) {
 		}
 		for _, r := range f.Remedies {
 			found.Remedies = append(found.Remedies, Remedy{
-				Verb: r.Verb, Playbook: r.Playbook, Vars: r.Vars, RunID: r.RunID,
+				Verb: r.Verb, Playbook: r.Playbook, Vars: r.Vars, RunID: r.RunID, TakesOver: r.TakesOver,
 				Manual: r.Manual, Waits: r.Waits, LostRevisions: r.LostRevisions, Rejoins: r.Rejoins,
 				Command: w.CommandOf(r), Cost: w.CostOf(r),
 			})

@@ -19,6 +19,7 @@ var priorities = map[string]recovery.Priority{
 	"force-new-cluster-v2": recovery.Recovering,
 	"recover-quorum-v3":    recovery.Recovering,
 	"restore-v3":           recovery.Restoring,
+	"undo-restore":         recovery.Restoring,
 	"stop-stray":           recovery.Retiring,
 	"end-downgrade":        recovery.EndingDowngrade,
 	"remove-member":        recovery.Removing,

@@ -58,6 +58,8 @@ var codes = []Code{
 		"An edit may have no effect, and a stopped etcd comes back.", ""},
 	{"manifest-parked", "The member serves, but its manifest, or that of the API server on its node, is not where kubelet reads it.", ""},
 	{"run-at-work", "A run of etcdplay is working on the cluster. Members that are down may be part of its plan.", ""},
+	{"run-elsewhere", "A run of etcdplay that was started on another machine has not finished, and no longer holds the run lock.", ""},
+	{"change-left", "An unfinished run of another machine has replaced settings or the binary on a host, and still keeps the old files.", ""},
 	{"run-open", "A run of etcdplay on the cluster was interrupted, and was neither resumed nor closed.", ""},
 	{"hooks-left", "A run of etcdplay has not finished the after tasks of a hook. A member may still be drained, or alerts silenced.", ""},
 	{"certificate-expires", "The certificate of a member expires soon, or has expired. Clients and other members refuse an expired certificate.", ""},

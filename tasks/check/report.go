@@ -115,6 +115,8 @@ type Remedy struct {
 	LostRevisions int64
 	// Rejoins is the hosts whose members it removes only so that they can join again; see Options.
 	Rejoins []string
+	// TakesOver is the ID of the unfinished run of another machine that it takes over; "" if there is none.
+	TakesOver string
 }
 
 // Need is what only a person can do.

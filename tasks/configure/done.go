@@ -40,8 +40,8 @@ func planDone(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 	return planned, s.results()
 }
 
-func applyDone(ctx context.Context, h engine.Hands, _ undoArgs, s undoState) (undoResults, error) {
-	files := lists.Map(s.Kept, func(k kept) string { return keptName(k.Path, h.RunID) })
+func applyDone(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (undoResults, error) {
+	files := lists.Map(s.Kept, func(k kept) string { return keptName(k.Path, a.run(h.Look)) })
 	return s.results(), pathstate.Remove(ctx, h.Host, files...)
 }
 
@@ -53,7 +53,7 @@ func settleDone(ctx context.Context, l engine.Look, a undoArgs, before undoState
 func verifyDone(ctx context.Context, l engine.Look, a undoArgs, _ undoResults) error {
 	now, err := observeDone(ctx, l, a)
 	if err == nil && len(now.Kept) > 0 {
-		return fmt.Errorf("%s still exists", keptName(now.Kept[0].Path, l.RunID))
+		return fmt.Errorf("%s still exists", keptName(now.Kept[0].Path, a.run(l)))
 	}
 	return err
 }

@@ -75,6 +75,21 @@ func findKept(ctx context.Context, l engine.Look, c *etcdunit.Configuration) (al
 	return all, others, nil
 }
 
+// FindUnfinished returns another run that still keeps old settings files on the host of l, and the settings that this
+// run has changed. run is "" if there is none.
+func FindUnfinished(ctx context.Context, l engine.Look) (run string, settings []string, err error) {
+	c, err := etcdunit.ReadConfiguration(ctx, l.Host, l.Cluster.Unit, "")
+	if err != nil {
+		return "", nil, err
+	}
+	_, others, err := findKept(ctx, l, c)
+	if len(others) == 0 {
+		return "", nil, err
+	}
+	s, err := observeUndo(ctx, l, undoArgs{Run: &others[0].run})
+	return others[0].run, s.Settings, err
+}
+
 // left is a file that another run has changed, and whose former content it still keeps.
 type left struct{ path, run string }
 
@@ -88,7 +103,8 @@ func refuseLeft(host string, others []left) state {
 	return state{
 		Problem: fmt.Sprintf("on %s, run %s has changed %s and has not finished", host, f.run, f.path),
 		Help: fmt.Sprintf("no file was changed. To undo that run's change: %s. To continue that run: %s. "+
-			"If the machine that the run was started on is lost, put back the old file, %s, by hand", advice.Inline("abort", f.run), advice.Inline("resume", f.run), keptName(f.path, f.run)),
+			"If the run was started on another machine, run %s. If that finds nothing, put back the old file, %s, by hand",
+			advice.Inline("abort", f.run), advice.Inline("resume", f.run), advice.Inline("repair"), keptName(f.path, f.run)),
 	}
 }
 

@@ -1,6 +1,7 @@
 package configure
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -14,11 +15,15 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 type undoArgs struct {
 	Unit *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
+	Run  *string `play:"run,nosecret" doc:"The ID of the run that has made the change, if this run takes another one over." default:"this run"`
 }
+
+func (a undoArgs) run(l engine.Look) string { return cmp.Or(ptr.Or(a.Run, ""), l.RunID) }
 
 func (a undoArgs) unit(c engine.Cluster) string { return args{Unit: a.Unit}.unit(c) }
 
@@ -53,6 +58,7 @@ func Undo() *engine.Type {
 }
 
 func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (s undoState, err error) {
+	l.RunID = a.run(l)
 	c, err := etcdunit.ReadConfiguration(ctx, l.Host, a.unit(l.Cluster), "")
 	if err != nil {
 		return s, err
@@ -132,6 +138,7 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 }
 
 func applyUndo(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (undoResults, error) {
+	h.RunID = a.run(h.Look)
 	reload, runner := s.Reload, etcdunit.RunnerOf(a.unit(h.Cluster))
 	for _, k := range s.Kept {
 		if err := k.putBack(ctx, h, a.unit(h.Cluster)); err != nil {

@@ -35,7 +35,7 @@ func (s undoState) doneResults() doneResults {
 // observeDone reads what the run has kept, and then what is left of earlier runs beside it.
 func observeDone(ctx context.Context, l engine.Look, a undoArgs) (undoState, error) {
 	host, err := observeHost(ctx, l, a.Unit, "", true)
-	s := newUndoState(host, l.RunID)
+	s := newUndoState(host, a.run(l))
 	for _, k := range ofRun(host.kept, "") {
 		if len(s.Kept) > 0 && k.Version != s.Kept[0].Version { // else it is of this run, after an interruption
 			s.Older = append(s.Older, k.name())

@@ -1,10 +1,12 @@
 package program
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -68,6 +70,21 @@ func ofRun(all []kept, run string) []kept {
 // present program then, so a failure could not be undone.
 func (s state) refuseLeft(host string, k kept) state {
 	return s.refuse(fmt.Sprintf("to undo that run: %s. To continue it: %s. "+
-		"If the machine that it was started on is lost, decide which binary is right: rename %s to %s, or remove it", advice.Inline("abort", k.Run), advice.Inline("resume", k.Run), k.name(), k.Path),
+		"If it was started on another machine, run %s. If that finds nothing, decide which binary is right: rename %s to %s, or remove it",
+		advice.Inline("abort", k.Run), advice.Inline("resume", k.Run), advice.Inline("repair"), k.name(), k.Path),
 		"on %s, run %s has replaced %s and has not finished", host, k.Run, k.Path)
+}
+
+// findLeft returns what a run other than this one has replaced without finishing; nil if there is nothing.
+func (s state) findLeft(run string) *kept {
+	return lists.Find(s.kept, func(k kept) bool { return k.Run != "" && k.Run != run })
+}
+
+// FindUnfinished returns another run that has replaced the binary on the host of l and has not finished; "" if there is none.
+func FindUnfinished(ctx context.Context, l engine.Look) (run string, err error) {
+	s, err := observeHost(ctx, l, nil, "", true)
+	if left := s.findLeft(l.RunID); left != nil {
+		return left.Run, err
+	}
+	return "", err
 }

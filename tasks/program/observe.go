@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
@@ -40,7 +39,7 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 		}
 		s.From = own[0].Version // the program is there, but its package is not installed completely
 	}
-	if left := lists.Find(s.kept, func(k kept) bool { return k.Run != "" && k.Run != l.RunID }); left != nil {
+	if left := s.findLeft(l.RunID); left != nil {
 		return s.refuseLeft(l.Host.Name(), *left), nil
 	}
 	var all []item

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/upgrade"
 )
 
@@ -32,7 +33,10 @@ func Undo() *engine.Type {
 
 type undoArgs struct {
 	Unit *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
+	Run  *string `play:"run,nosecret" doc:"The ID of the run that has made the change, if this run takes another one over." default:"this run"`
 }
+
+func (a undoArgs) run(l engine.Look) string { return cmp.Or(ptr.Or(a.Run, ""), l.RunID) }
 
 type undoResults struct {
 	Changed bool   `play:"changed" doc:"Whether the run had replaced the binary."`
@@ -64,7 +68,7 @@ func (s undoState) results() undoResults {
 
 func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (undoState, error) {
 	host, err := observeHost(ctx, l, a.Unit, "", false)
-	s := newUndoState(host, l.RunID)
+	s := newUndoState(host, a.run(l))
 	if err == nil && len(s.Kept) > 0 {
 		s.Cluster, s.Storage = etcd.ClusterVersion(ctx, l), upgrade.StorageVersion(ctx, l, host.start)
 	}
@@ -74,7 +78,7 @@ func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (undoState, err
 // observeKept reads what the run has kept.
 func observeKept(ctx context.Context, l engine.Look, a undoArgs) (undoState, error) {
 	s, err := observeHost(ctx, l, a.Unit, "", false)
-	return newUndoState(s, l.RunID), err
+	return newUndoState(s, a.run(l)), err
 }
 
 func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoResults) {

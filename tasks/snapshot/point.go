@@ -90,6 +90,12 @@ const pointInfix = ".restore-point-"
 
 func pointPath(dataDir, run string) string { return dataDir + pointInfix + run + ".json" }
 
+// MayHaveRestorePoint is false only if the host shows that a run has no restore point beside the data directory.
+func MayHaveRestorePoint(ctx context.Context, r conn.Reader, dataDir, run string) bool {
+	_, err := r.Stat(ctx, pointPath(dataDir, run))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // hasSeparateWAL reports whether the WAL does not move with the data.
 func (p restorePoint) hasSeparateWAL() bool { return p.WALDir != "" && !isWithin(p.WALDir, p.Data) }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Service reads what the etcd of a host is to the cluster.
@@ -38,6 +39,8 @@ func Service() *engine.Type {
 
 type serviceArgs struct {
 	Wait bool `play:"wait" default:"false" doc:"Wait until the member serves, or until it is clear that it runs and only other members keep it from serving. The task fails as soon as etcd has exited and will not be restarted, or has exited twice."`
+
+	LeftBy *string `play:"left_by,nosecret" default:"none" doc:"The ID of a run that has ended or is taken over, so that its mask is not an obstacle."`
 }
 
 type serviceResults struct {
@@ -104,7 +107,7 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 		r.Waits = "it does not serve now"
 	}
 	r.Foreign = isForeign(l, &c, data)
-	if r.Obstacle, err = whyHeld(ctx, l, u); r.Obstacle == "" && err == nil {
+	if r.Obstacle, err = whyHeld(ctx, l, u, ptr.Or(a.LeftBy, "")); r.Obstacle == "" && err == nil {
 		r.Obstacle, err = whyOnlyMask(ctx, l.Host, u, l.Cluster.Unit)
 	}
 	if r.Obstacle == "" && !r.Serves {
@@ -190,16 +193,16 @@ func isForeign(l engine.Look, c *world.Cluster, data world.Data) bool {
 
 // whyHeld says why the mask that a run has written must stay; "" if there is none, or if the run is over.
 // An open run may have changed data or settings halfway, and a start with them could split the cluster.
-func whyHeld(ctx context.Context, l engine.Look, u conn.Unit) (string, error) {
+func whyHeld(ctx context.Context, l engine.Look, u conn.Unit, leftBy string) (string, error) {
 	id, err := MaskedBy(ctx, l.Host, u)
-	if err != nil || id == "" || id == l.RunID {
+	if err != nil || id == "" || id == l.RunID || id == leftBy {
 		return "", err
 	}
 	switch record, err := runs.OpenRun(l.StateDir, id); {
 	case err != nil:
 		return fmt.Sprintf("run %s has masked etcd, and this machine has no readable record of it. "+
-			"Resume or abort the run on the machine where it was started. If the run has finished, remove %s on the host",
-			id, etcdunit.FindMask(u)), nil
+			"Resume or abort the run on the machine where it was started, or let %s take it over. If the run has finished, remove %s on the host",
+			id, advice.Inline("repair"), etcdunit.FindMask(u)), nil
 	case record.State != runs.RunOK && record.State != runs.RunAborted:
 		return fmt.Sprintf("run %s has masked etcd, and has not finished. Finish it with %s, or close it with %s", id, advice.Inline("resume", id), advice.Inline("abort", id)), nil
 	}

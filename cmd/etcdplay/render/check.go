@@ -32,7 +32,7 @@ func (p Paint) Check(r check.Report, width int) string {
 	}
 	notes := 0
 	for _, f := range r.Findings {
-		isAlwaysShown := f.Code == "run-open" // its work is half done, however well the cluster serves
+		isAlwaysShown := f.Code == "run-open" || f.Code == "run-elsewhere" // its work is half done, however well the cluster serves
 		showsNotes := p.Verbose || r.Speed != nil
 		if f.Level <= check.Note && !showsNotes && !isAlwaysShown {
 			notes++

@@ -42,6 +42,7 @@ type checkTarget struct {
 	sampleTime   time.Duration       // the same
 	showSampling func(time.Duration) // the same
 	findWorking  func(context.Context) *runs.Holder
+	readNotes    func(context.Context) []runs.Note
 	remembered   func(context.Context, string) (conn.Reader, error) // nil after the first check
 	hasHooks     bool
 	readTimers   func(context.Context) []check.TimerFacts
@@ -227,6 +228,7 @@ func newCheckTarget(ctx context.Context, ui *console.Console, pool *hosts.Pool, 
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
 	t.look = runs.ReadOnlyLook(program, env)
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
+	t.readNotes = func(ctx context.Context) []runs.Note { return runs.ReadNotes(ctx, program, env) }
 	t.remembered = runs.ReadOnlyLook(program, runs.Env{Host: pool.HostForPlan}).At
 	return t
 }

@@ -136,7 +136,7 @@ func isSameStep(a, b check.Remedy) bool {
 // permissions are the variables that only let a playbook go on in the state that it finds. A step that
 // fails changes that state, so the next check advises the same step with other permissions.
 // even_if_healthy is not among them: a member that serves has another fault than one that is down.
-var permissions = []string{"allow_downtime", "allow_no_tolerance", "even_if_alarm", "even_if_other", "set_old_data_aside"}
+var permissions = []string{"allow_downtime", "allow_no_tolerance", "even_if_alarm", "even_if_other", "left_by", "set_old_data_aside"}
 
 // listChoices returns the variables that say what a remedy does, sorted, with one entry for each host of a list.
 func listChoices(remedy check.Remedy) (choices []string) {

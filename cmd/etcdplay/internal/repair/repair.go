@@ -137,6 +137,9 @@ func (l *loop) runStep(report check.Report) (isRun bool, err error) {
 
 func newRequest(req operation.Request, remedy check.Remedy) operation.Request {
 	req.WritesInventory = true
+	if remedy.TakesOver != "" {
+		req.TakesOver = []string{remedy.TakesOver}
+	}
 	if remedy.RunID == "" {
 		req.Playbook, req.Vars, req.KeepsMembers = remedy.Playbook, remedy.Vars, true
 	} else { // an open run has its own target

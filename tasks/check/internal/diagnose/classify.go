@@ -288,6 +288,9 @@ func (j *judge) isRetired(h *facts.Host) bool {
 	if h.HeldBy == "" {
 		return !h.AtBoot
 	}
+	if j.mayBeStoppedOnPurpose(h) || j.isLeftOut(h) {
+		return true
+	}
 	run := j.FindRun(h.HeldBy)
 	return run == nil || (run.Succeeded && !run.Rejoins)
 }

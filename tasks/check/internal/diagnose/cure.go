@@ -42,6 +42,8 @@ const (
 	AbortOutdatedRun
 	StartMember
 	StartMasked
+	StartOrRemove
+	StartSurvivorAlone
 	StartAfterError
 	CorrectThenStart // Blames; also for an outage
 	StartManually

@@ -110,6 +110,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	}
 	j.judgeDataDirs()
 	j.judgeNeighbours()
+	j.judgeLeftRuns()
 	j.judgeRuns()
 	if f.Pace.IsWanted {
 		j.keepSpeedFindings()

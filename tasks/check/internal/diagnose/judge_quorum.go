@@ -10,6 +10,9 @@ import (
 
 // judgeQuorum says whether the cluster accepts writes, and how many failures it tolerates.
 func (j *judge) judgeQuorum() {
+	if j.judgeLeftRestore() {
+		return
+	}
 	c := j.Cluster
 	peerCertificateExpired := slices.ContainsFunc(j.ListPresented(), func(p facts.Presented) bool { return j.explainsSilence(p.Certificates) })
 	switch {

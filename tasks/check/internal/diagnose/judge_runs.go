@@ -21,9 +21,9 @@ func (j *judge) findHolder(h *facts.Host) *facts.Run {
 	}
 	run := j.FindRun(h.HeldBy)
 	switch {
-	case run == nil: // it was started on another machine
+	case run == nil: // it was started on another machine, and a missing note proves nothing
 		return &facts.Run{ID: h.HeldBy}
-	case isUnfinished(run):
+	case isUnfinished(run), j.mayOutliveForce(h):
 		return run
 	}
 	return nil

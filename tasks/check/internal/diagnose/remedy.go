@@ -16,8 +16,9 @@ type Remedy struct {
 	Playbook        string
 	Vars            []string // each NAME=VALUE
 	RunID           string
-	Manual          bool // only a person can know that it is right
-	Waits           bool // Refusal keeps it from running until another fault has ended
+	TakesOver       string // the ID of a facts.LeftRun
+	Manual          bool   // only a person can know that it is right
+	Waits           bool   // Refusal keeps it from running until another fault has ended
 	Refusal         world.Check
 	LostRevisions   int64 // at most; 0 also if that cannot be counted
 	IsLossUncounted bool
@@ -78,6 +79,11 @@ const (
 	ResumesRun
 	ResumesElsewhere
 	AbortsRun
+	KeepsNewFiles
+	RevertsFiles
+	UndoesRestore
+	FinishesRestore
+	EndsForce
 )
 
 // Condition is what only a person can know about a remedy.

@@ -196,6 +196,9 @@ func (j *judge) startMembers(names ...string) Remedy {
 	if slices.ContainsFunc(hosts, func(h *facts.Host) bool { return h.Unowned != "" }) {
 		vars = append(vars, "own_data=true")
 	}
+	if i := slices.IndexFunc(hosts, j.isMaskLeft); i >= 0 {
+		vars = append(vars, "left_by="+hosts[i].HeldBy)
+	}
 	r := j.newRemedy(StartsMembers, "start-member", vars...)
 	r.AtRisk = lists.Filter(names, j.mayBeOverwritten)
 	r.Manual = slices.ContainsFunc(hosts, j.hasDivergedWAL)

@@ -37,6 +37,8 @@ type Facts struct {
 	Sources        sources.List `json:",omitzero"` // what the destinations have together, compared with the cluster
 	LostSpares     []string     // that do not answer; read only if a spare may be advised
 	Runs           []Run
+	LeftRuns       []LeftRun `json:",omitempty"` // the newest first
+	EndedElsewhere []string  `json:",omitempty"` // the IDs of the Runs that only a note shows to have ended
 	LeftHooks      []runs.LeftHooks
 	Timers         []Timer
 	Rejoining      []string // hosts whose members were removed only so that they can join again

@@ -45,6 +45,11 @@ type Host struct {
 
 	Neighbours Neighbours `json:",omitzero"`
 
+	// What the LeftRuns have on the host. It is read only if there are any.
+	Leftovers      Leftovers `json:",omitzero"`
+	RestorePoints  []string  `json:",omitempty"` // those of the runs HeldBy and RestoredBy that have saved one
+	HasForceDropIn bool      `json:",omitempty"` // ForcesNew is the drop-in of force-new-cluster-v2
+
 	// The exit that Failure quotes.
 	FailedAt         time.Time // when etcd logged Failure
 	FailureIsCurrent bool      // none of etcd's files has changed since that process began; read only if Examined

@@ -51,8 +51,10 @@ type Options struct {
 	// RenewalVars are variables for renew-certificates that say where certificates come from, each NAME=VALUE.
 	RenewalVars []string
 	// FindWorking returns the run that works on the cluster, also from another machine. It may be nil, and
-	// is called only if members are missing.
+	// is called only if members are missing, or if another machine has an unfinished run.
 	FindWorking func(context.Context) *runs.Holder
+	// ReadNotes returns the notes that runs have left on the hosts. It may be nil, and needs FindWorking.
+	ReadNotes func(context.Context) []runs.Note
 	// Outsider is the host from which the cluster was found, if that host has none of its members.
 	Outsider string
 	// HasHooks says that the inventory has hooks, which a run may have left unfinished.
@@ -75,6 +77,7 @@ type Reading struct {
 	membersLook        engine.Look // with the detours on which the members have answered
 	options            Options
 	hosts              []*hostReader
+	notes              []runs.Note
 	clientCertificates map[string]clientcert.Found // by host; nil unless the inventory takes them from the hosts
 }
 
@@ -93,6 +96,9 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 	all.Go(func() { g.readHosts(ctx, first) })
 	if o.Backups != nil {
 		all.Go(func() { f.Backups = o.Backups.listDestinations(ctx, l, f.IsRepetition) })
+	}
+	if o.ReadNotes != nil {
+		all.Go(func() { g.readNotes(ctx) })
 	}
 	if o.ReadTimers != nil {
 		all.Go(func() { f.Timers = o.ReadTimers(ctx) })
@@ -136,7 +142,8 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	var working *runs.Holder
 	b := f.Cluster.Budget()
 	lacksMembers := !b.Known || b.Healthy < max(len(f.Hosts), b.Voters+b.Learners)
-	if lacksMembers && o.FindWorking != nil {
+	mayBeBusy := lacksMembers || slices.ContainsFunc(g.notes, runs.Note.IsUnfinished)
+	if mayBeBusy && o.FindWorking != nil {
 		all.Go(func() { working = o.FindWorking(ctx) })
 	}
 	mayNeedSpare := len(f.Cluster.Members) == 2 || slices.ContainsFunc(f.Hosts, func(h *facts.Host) bool { return !h.WasRead() })
@@ -170,5 +177,8 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 		f.LeftHooks = runs.ListLeftHooks(l.StateDir, l.Cluster.Name)
 	}
 	f.Runs = readRuns(l, f.Hosts, working, o.Recent)
+	g.refreshNotes(ctx, working)
+	addNotes(f, g.notes)
+	g.readLeftovers(ctx, lacksMembers)
 	return nil
 }

@@ -23,6 +23,9 @@ func (w Writer) CommandOf(r diagnose.Remedy) string {
 	for _, v := range r.Vars {
 		words = append(words, "--var", v)
 	}
+	if r.TakesOver != "" {
+		words = append(words, "--take-over", r.TakesOver)
+	}
 	line := w.Command(words...)
 	if r.Playbook == "enable-jwt" { // which needs an absolute path, and only the shell knows it
 		line = strings.Replace(line, "key=", `key="$PWD"/`, 1)

@@ -44,6 +44,11 @@ var costs = map[diagnose.Cost]string{
 	diagnose.RenewsFiles:              "Nothing is lost, and the old files are kept.",
 	diagnose.ResumesRun:               "This runs the remaining steps of the run's plan.",
 	diagnose.ResumesElsewhere:         "The run journal is not on this machine. Run the command on the machine where the run was started.",
+	diagnose.KeepsNewFiles:            "Nothing is lost. The new settings and binary stay, and a member that serves is not restarted.",
+	diagnose.RevertsFiles:             "No data is lost. The old settings and binary are put back, and a member that serves is not restarted.",
+	diagnose.UndoesRestore:            "The restored data is set aside. If clients may have written to it, that needs a typed confirmation.",
+	diagnose.FinishesRestore:          "You lose all writes that are not in the restored data." + typed,
+	diagnose.EndsForce:                "Nothing is lost. The setting that forces a new cluster is removed, and etcd is neither started nor stopped.",
 	diagnose.AbortsRun:                "The run is closed, and its unfinished changes are rolled back as far as possible.",
 }
 
@@ -66,7 +71,7 @@ func (w Writer) CostOf(r diagnose.Remedy) string {
 	if len(r.Emptied) > 0 {
 		text += " Find out first why " + prose.List(r.Emptied) + " lost their data at the same time."
 	}
-	return text + describeNotRead(r.NotRead)
+	return text + w.describeTakeover(r) + describeNotRead(r.NotRead)
 }
 
 func (w Writer) describeCost(r diagnose.Remedy) string {

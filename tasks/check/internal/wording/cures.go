@@ -122,6 +122,10 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 		return fmt.Sprintf("Its host cannot connect to the peer URLs of %s: check the network and the firewalls between them.", prose.List(c.Hosts))
 	case diagnose.MoveLeaderThenReplace:
 		return "Move the leadership to " + w.LabelOf(c.Members[0]) + ", which has the most data. Then replace " + f.About + ", so that it gets the leader's data."
+	case diagnose.StartOrRemove:
+		return "An unfinished run of another machine may have stopped this member on purpose. Decide whether to start the member again or to remove it."
+	case diagnose.StartSurvivorAlone:
+		return "Let the survivor of the interrupted recovery run without force-new-cluster, before any other member starts."
 	case diagnose.ResumeStop:
 		return "Resume run " + c.RunID + ", which stopped etcd on that host. The run starts the member once its data is ready."
 	case diagnose.ReadLogAfterRestart:

@@ -62,7 +62,7 @@ func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 		return say(fmt.Sprintf("The last scheduled run of %s on %s has failed.", p.Timer.Playbook, p.Timer.Host),
 			fmt.Sprintf("As root on %s, read the reason with journalctl -u %s, correct it, and run it again with systemctl start %[2]s.", p.Timer.Host, p.Timer.Unit))
 	case diagnose.RunAtWork:
-		return say("Another etcdplay process is working on the cluster, and may stop members for a while: "+cmp.Or(p.Run.By, "run "+p.Run.ID+" ("+p.Run.Playbook+")")+".",
+		return say("Another etcdplay process is working on the cluster, and may stop members for a while: "+cmp.Or(p.Run.By, "run "+p.Run.ID)+when(p.Run.Playbook != "", " ("+p.Run.Playbook+")")+".",
 			"Wait for it to finish before you change anything.")
 	case diagnose.RunOpen:
 		return say(fmt.Sprintf("Run %s (%s) was interrupted, so its changes may be half done.", p.Run.ID, p.Run.Playbook), "Resume the run, or abort it.")

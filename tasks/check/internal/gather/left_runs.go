@@ -1,0 +1,120 @@
+package gather
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/program"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+// forceDropIn is the file that force-new-cluster-v2 writes, and that start-member can remove.
+const forceDropIn = "/98-force-new-cluster.conf"
+
+// readNotes keeps the notes that say more than the run journals of this machine.
+func (g *Reading) readNotes(ctx context.Context) {
+	g.notes = lists.Filter(g.options.ReadNotes(ctx), func(n runs.Note) bool {
+		if n.TakenOverBy != nil || g.look.StateDir == "" {
+			return true
+		}
+		return n.End != "" || !g.hasJournal(n.RunID)
+	})
+}
+
+// refreshNotes reads the notes again if a run seems to be left, since it may have ended during the wait for its run lock.
+func (g *Reading) refreshNotes(ctx context.Context, working *runs.Holder) {
+	if working == nil && slices.ContainsFunc(g.notes, runs.Note.IsUnfinished) {
+		g.readNotes(ctx)
+	}
+}
+
+func (g *Reading) hasJournal(run string) bool {
+	_, err := runs.OpenRun(g.look.StateDir, run)
+	return err == nil
+}
+
+// addNotes completes the runs of this machine with those that only the hosts know.
+func addNotes(f *facts.Facts, notes []runs.Note) {
+	for _, n := range notes {
+		known := f.FindRun(n.RunID)
+		hasMasked := slices.ContainsFunc(f.Hosts, func(h *facts.Host) bool { return h.HeldBy == n.RunID })
+		run := facts.Run{ID: n.RunID, Playbook: n.Playbook, Succeeded: n.End == string(runs.RunOK), Rejoins: slices.Contains(n.TrueVars, "rejoin")}
+		switch {
+		case known != nil && known.Going:
+			known.Playbook = cmp.Or(known.Playbook, n.Playbook)
+		case n.End == "" || n.TakenOverBy != nil:
+			f.Runs = append(lists.Filter(f.Runs, func(r facts.Run) bool { return r.ID != n.RunID }), run)
+			f.LeftRuns = append(f.LeftRuns, newLeftRun(n))
+		case known == nil && hasMasked:
+			f.Runs = append(f.Runs, run)
+			f.EndedElsewhere = append(f.EndedElsewhere, n.RunID)
+		}
+	}
+}
+
+func newLeftRun(n runs.Note) facts.LeftRun {
+	run := facts.LeftRun{
+		ID: n.RunID, Playbook: n.Playbook, User: n.User, Machine: n.Machine, Began: n.Started, Hosts: n.Members,
+		HasHooks: n.HasHooks, HasSiteSteps: n.HasSiteSteps, IsTakenOver: n.TakenOverBy != nil,
+	}
+	switch n.Playbook {
+	case "restore-v3", "recover-quorum-v3":
+		run.NewMembers = n.HostVars["hosts"]
+	case "force-new-cluster-v2":
+		run.NewMembers = slices.Concat(n.HostVars["survivor"], n.HostVars["rejoin"])
+	}
+	return run
+}
+
+// readLeftovers reads what the left runs have on each host. The notes of takeovers stay for long, so those runs cost
+// a plain check of a healthy cluster nothing.
+func (g *Reading) readLeftovers(ctx context.Context, lacksMembers bool) {
+	f := &g.Facts
+	matters := func(run facts.LeftRun) bool { return !run.IsTakenOver || lacksMembers || g.options.Hash }
+	if !slices.ContainsFunc(f.LeftRuns, matters) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, stretch(suspectTimeout, g.options.Repetition))
+	defer cancel()
+	var all sync.WaitGroup
+	for _, h := range g.hosts {
+		if !h.WasRead() || !h.Start.Known || h.Manager != "" {
+			continue
+		}
+		l := g.look
+		l.Host, l.Cluster = h.reader, l.Cluster.On(h.Name)
+		h.HasForceDropIn = strings.Contains(h.ForcesNew, forceDropIn) && strings.Contains(h.ForcesNew, "/run/systemd/")
+		all.Go(func() { h.noteNotRead(ctx, facts.HostProbes, h.readKeptFiles(ctx, l)) })
+		all.Go(func() {
+			h.RestorePoints = lists.Filter([]string{h.HeldBy, h.RestoredBy}, func(run string) bool {
+				return run != "" && snapshot.MayHaveRestorePoint(ctx, l.Host, h.DataDir, run)
+			})
+		})
+	}
+	all.Wait()
+}
+
+func (h *hostReader) readKeptFiles(ctx context.Context, l engine.Look) error {
+	ofFiles, settings, err := configure.FindUnfinished(ctx, l)
+	if err != nil {
+		return err
+	}
+	ofBinary, err := program.FindUnfinished(ctx, l)
+	switch {
+	case err != nil:
+		return err
+	case ofFiles != "":
+		h.Leftovers = facts.Leftovers{Run: ofFiles, Settings: settings, HasBinary: ofBinary == ofFiles}
+	case ofBinary != "":
+		h.Leftovers = facts.Leftovers{Run: ofBinary, HasBinary: true}
+	}
+	return nil
+}
