@@ -35,7 +35,11 @@ locals {
   )
   plain = local.had_tls ? "The cluster of the snapshot had https where the inventory has http. The restored cluster will use http." : ""
 
-  loss_warning = local.salvages_all ? local.salvage_warning : task.other_sources.diverged ? local.diverged_warning : local.loss.message
+  loss_warning = (
+    local.salvages_all ? local.salvage_warning :
+    task.other_sources.diverged ? local.diverged_warning :
+    local.loss.message
+  )
 
   lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
   warnings = compact([
