@@ -50,6 +50,10 @@ func (e *editor) find(c Correction) hclsyntax.Expression {
 
 // correct changes one argument; a list one element at a time.
 func (e *editor) correct(c Correction) error {
+	if c.addsHost {
+		e.appendHost(c)
+		return nil
+	}
 	if c.isMissing {
 		return e.addMissing(c)
 	}

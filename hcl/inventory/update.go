@@ -21,6 +21,8 @@ type Facts struct {
 	// Before are the hosts of the members as the run began, and After those as it ended. Their client
 	// URLs say whose an endpoint is.
 	Before, After []engine.HostSpec
+	// NewHosts are those of After that need a host block.
+	NewHosts []engine.HostSpec
 
 	TLS      *engine.TLS // the paths of this machine are absolute
 	Auth     *engine.Auth
@@ -49,6 +51,7 @@ type Correction struct {
 	old       []string
 	isBool    bool
 	isMissing bool // the argument has to be added
+	addsHost  bool // it is the address in a new host block
 }
 
 // String returns the argument as it has to be written.
@@ -107,7 +110,7 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			found = append(found, fix)
 		}
 	}
-	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f))
+	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f), inv.addHosts(f))
 	file = c.block.TypeRange.Filename
 	for i, fix := range found {
 		if h := inv.hostNamed[fix.Host]; h != nil && h.block.TypeRange.Filename != file {

@@ -71,6 +71,12 @@ func FindEphemeralData(ctx context.Context, l engine.Look, hosts []string) []Fin
 	return listFindings(diagnose.JudgeEphemeralData(facts.Facts{Hosts: gather.ReadEphemeral(ctx, l, hosts)}))
 }
 
+// FindSettingDifferences returns only the finding with the code settings-differ, without asking any member. Hosts that
+// cannot be read are left out.
+func FindSettingDifferences(ctx context.Context, l engine.Look, hosts []engine.HostSpec) []Finding {
+	return listFindings(diagnose.JudgeSettings(facts.Facts{Hosts: gather.ReadUnapplied(ctx, l, hosts)}))
+}
+
 // FindV2Keys returns only the finding with the code v2-keys, if the cluster at these endpoints has it.
 func FindV2Keys(ctx context.Context, l engine.Look, endpoints []string) []Finding {
 	return listFindings(diagnose.JudgeV2Keys(facts.Facts{LiveV2Keys: gather.ReadV2Keys(ctx, l, endpoints)}))

@@ -119,6 +119,7 @@ var codes = []Code{
 	{"other-cluster-on-host", "A host also has a member of another cluster, with its own peer URLs. Nothing has to be done.", ""},
 	{"not-in-inventory", "A member belongs to no host that the inventory lists as a member, so playbooks do not manage it.", ""},
 	{"not-a-member", "The inventory lists a host as a member, but the cluster has no member there, as after a manual removal. Playbooks may expect a member there.", ""},
+	{"settings-differ", "A member does not have the value that settings in the inventory states. Either the inventory is out of date, or configure has not applied it yet.", ""},
 	{"data-not-compared", "The data of a voter could not be compared with that of the others.", ""},
 	{"figures-unread", "The metrics of a member could not be read, or it wrote nothing while it was measured, so its disk could not be checked.", ""},
 	{"host-unread", "A host of the inventory could not be read, or only in part, for example because its host key has changed. Faults of its disk, its certificates and its next start may be missed.", ""},

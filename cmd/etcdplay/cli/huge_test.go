@@ -54,6 +54,10 @@ func hugeCommands(cmd *cobra.Command) (lines []string) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if word, _ := pflag.UnquoteUsage(f); strings.Contains(word, "FILE") && !slices.Contains(takesAnySize, f.Name) {
 			option := "--" + f.Name
+			if name == "init" && f.Name == "inventory" { // which takes no URL
+				lines = append(lines, "init --update --inventory "+huge)
+				return
+			}
 			lines = append(lines, strings.Join([]string{name, usual, option, huge, besides[name], besides[name+" "+option]}, " "))
 		}
 	})

@@ -34,7 +34,8 @@ func (p Paint) Check(r check.Report, width int) string {
 	for _, f := range r.Findings {
 		isAlwaysShown := f.Code == "run-open" || f.Code == "run-elsewhere" // its work is half done, however well the cluster serves
 		showsNotes := p.Verbose || r.Speed != nil
-		if f.Level <= check.Note && !showsNotes && !isAlwaysShown {
+		omitsMember := f.Code == "not-in-inventory" // playbooks would not manage that member
+		if f.Level <= check.Note && !showsNotes && !isAlwaysShown && !omitsMember {
 			notes++
 			continue
 		}

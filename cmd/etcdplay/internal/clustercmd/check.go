@@ -1,4 +1,4 @@
-// Package clustercmd has the commands that observe a cluster: check, backups and init, which change nothing,
+// Package clustercmd has the commands that observe a cluster: check, backups and init, which do not change it,
 // and repair, which runs what check advises. It must not know how a cluster is found or judged.
 package clustercmd
 

@@ -40,6 +40,7 @@ func Init(ui *console.Console) *cobra.Command {
 	var client clientFlags
 	var login loginFlags
 	var skip bool
+	var update updateFlags
 	cmd := &cobra.Command{
 		Use:   "init [URL…]",
 		Short: "generate an inventory from a running cluster",
@@ -57,10 +58,22 @@ It takes the same addresses as check: one URL is enough, and 10.0.0.1:2379 and
 
 With ssh://USER@HOST, nothing else is needed: members, hosts and the client
 certificate are found on that host, even if etcd is down. The key of the
-certificate stays there. A user who is not root needs sudo.`,
-		Example: "  etcdplay init ssh://admin@node1 > inventory.hcl\n  etcdplay init http://10.240.0.1:2379 --user core > inventory.hcl",
+certificate stays there. A user who is not root needs sudo.
+
+With --update, init compares an existing inventory with its cluster. It updates id
+and token, and adds members. It only shows removed members and different settings,
+because you may have intended them. It follows another cluster ID only if the hosts
+record a restore or an undo that explains it. It asks before it writes; without a
+terminal, writing needs --yes.`,
+		Example: "  etcdplay init ssh://admin@node1 > inventory.hcl\n  etcdplay init http://10.240.0.1:2379 --user core > inventory.hcl\n  etcdplay init --update",
 		Args:    cobra.ArbitraryArgs,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := update.checkCombination(cmd, args); err != nil {
+				return err
+			}
+			if update.isWanted {
+				return updateInventory(ui, update)
+			}
 			d.Identities, d.SudoPasswordEnv = login.identities, login.sudoPasswordEnv
 			return printInventory(ui, append(args, endpoints...), login.unit, client, d, skip)
 		},
@@ -72,6 +85,7 @@ certificate stays there. A user who is not root needs sudo.`,
 	login.addFlags(f)
 	f.BoolVar(&skip, "skip-hosts", false, "do not connect to the hosts; each plan then reads what the inventory does not state")
 	client.addFlags(f)
+	update.addFlags(f)
 	return cmd
 }
 

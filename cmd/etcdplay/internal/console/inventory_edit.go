@@ -23,9 +23,8 @@ func (ui *Console) offerEdit(ctx context.Context, op *operation.Operation, e *op
 	case e.Written:
 		text += "In " + e.File + ":\n\n" + ui.Screen.Warn.ChangedLines(e.Old, e.New) + "\n"
 	case e.New != nil && !op.Yes && ui.CanAsk():
-		ui.Screen.Tell(text + "In " + e.File + ":\n\n" + ui.Screen.Warn.ChangedLines(e.Old, e.New))
-		if _, yes, _ := ui.askTask(ctx, runs.Question{Text: "\nWrite this into the inventory?"}); yes { // no answer is no
-			op.WriteInventory(e)
+		if ui.askToWrite(ctx, text+"In "+e.File+":\n\n"+ui.Screen.Warn.ChangedLines(e.Old, e.New)) {
+			e.Write()
 		}
 		text = ""
 	}
@@ -37,14 +36,26 @@ func (ui *Console) offerEdit(ctx context.Context, op *operation.Operation, e *op
 	if len(e.Unused) > 0 {
 		text += "\nRemove from the settings of clients: " + strings.Join(e.Unused, ", ") + "\n"
 	}
-	if len(e.Effects) > 0 {
-		text += "\n" + strings.Join(e.Effects, "\n") + "\n"
-	}
+	text += describeEffects(e)
 	if op.WritesInventory || e.Written {
 		ui.Remark(text, editRecord(op.Program.Cluster.Name, e))
 	} else {
 		ui.Remark(text) // the last record of a run stays its summary
 	}
+}
+
+// askToWrite shows the changed lines, and asks. No answer is no.
+func (ui *Console) askToWrite(ctx context.Context, shown string) bool {
+	ui.Screen.Tell(shown)
+	_, yes, _ := ui.askTask(ctx, runs.Question{Text: "\nWrite this into the inventory?"})
+	return yes
+}
+
+func describeEffects(e *operation.InventoryEdit) string {
+	if len(e.Effects) == 0 {
+		return ""
+	}
+	return "\n" + strings.Join(e.Effects, "\n") + "\n"
 }
 
 func describeCause(e *operation.InventoryEdit) string {
@@ -98,13 +109,15 @@ func describeRest(cluster string, e *operation.InventoryEdit) (text string) {
 // listCorrections says what to write, under a heading for the cluster and for each host.
 func listCorrections(cluster, file string, all []inventory.Correction) (text string) {
 	for i, c := range all {
-		newHost := i == 0 || all[i-1].Host != c.Host
+		newHost := i == 0 || all[i-1].Host != c.Host || all[i-1].Name == "address"
 		if newHost && i > 0 {
 			text += "\n"
 		}
 		switch {
 		case newHost && c.Host == "":
 			text += fmt.Sprintf("Write into cluster %q of %s:\n\n", cluster, file)
+		case c.Name == "address":
+			text += fmt.Sprintf("Write into a new block host %q of %s:\n\n", c.Host, file)
 		case newHost:
 			text += fmt.Sprintf("Write into the member block of host %q of %s:\n\n", c.Host, cmp.Or(c.OtherFile, file))
 		}

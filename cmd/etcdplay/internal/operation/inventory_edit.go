@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
@@ -32,18 +33,21 @@ type InventoryEdit struct {
 	Effects []string
 
 	observed inventory.Facts
+	source   inventoryFile
 }
 
 // IsOfNewCluster reports whether the run has created the cluster.
 func (e *InventoryEdit) IsOfNewCluster() bool { return e.observed.Created != nil }
 
-// reviewInventory compares the inventory with what a successful run says about the cluster.
+// reviewInventory compares the inventory with what a successful run says about the cluster, or what an aborted run has left.
 func (op *Operation) reviewInventory(end *Result) {
 	observed := readObserved(op.Program, outputsOf(end.Outcome))
-	if op.Abort && observed.Members == nil {
-		if observed.Auth = op.findAdoptedLogin(); observed.Auth != nil {
-			observed.Members, observed.After = op.Program.Cluster.Members, observed.Before
-		}
+	file := inventoryFile{
+		path: op.Invocation.Inventory, cluster: op.Program.Cluster.Name, bound: op.Bound, state: op.state, hooks: op.hooks,
+		isCopy: op.Job != nil, isElsewhere: op.Past != nil || op.Saved != nil, onlyAdds: observed.Members == nil,
+	}
+	if op.Abort {
+		observed = op.observeAborted(observed)
 	}
 	if observed.Members == nil {
 		end.Timers = op.findOldCertificates()
@@ -51,19 +55,19 @@ func (op *Operation) reviewInventory(end *Result) {
 	}
 	left := lists.Without(op.Program.Cluster.Members, observed.Members...)
 	if op.KeepsMembers {
-		observed.Members, observed.After = op.Program.Cluster.Members, observed.Before
+		observed.Members, observed.After, observed.NewHosts = op.Program.Cluster.Members, observed.Before, nil
 	}
 	if !slices.Equal(slices.Sorted(slices.Values(observed.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
 		end.Members = observed.Members
 	}
 	end.Timers = op.findOutdatedTimers(observed, left)
-	edit := op.prepareEdit(observed)
+	edit := file.prepareEdit(observed)
 	if len(edit.Corrections) == 0 {
 		return
 	}
 	end.Inventory = edit
 	if op.WritesInventory && edit.New != nil {
-		op.WriteInventory(edit)
+		edit.Write()
 	}
 	if op.Job != nil {
 		op.Job.Note = "correct " + op.Bound.File + ": " + summarize(edit.Corrections)
@@ -150,52 +154,69 @@ func stringsOf(list cty.Value) (all []string) {
 	return all
 }
 
+// inventoryFile is the inventory that an edit changes.
+type inventoryFile struct {
+	path, cluster string
+	bound         *inventory.Inventory // as the command has read it
+	state         string
+	hooks         *hcl.Hooks // may be nil
+
+	isCopy      bool // as in a fleet run
+	isElsewhere bool // the operator may be in another directory than this process
+	onlyAdds    bool // the edit removes no member, and keeps any change of members that was made since bound was read
+}
+
 // prepareEdit works out the edit from the files as they are now.
-func (op *Operation) prepareEdit(observed inventory.Facts) *InventoryEdit {
-	e, cluster, sources := &InventoryEdit{observed: observed}, op.Program.Cluster.Name, map[string][]byte{}
-	inv, err := op.rereadInventory(site.ReadFile, sources)
+func (f inventoryFile) prepareEdit(observed inventory.Facts) *InventoryEdit {
+	e, cluster, sources := &InventoryEdit{observed: observed, source: f}, f.cluster, map[string][]byte{}
+	inv, err := f.rereadInventory(site.ReadFile, sources)
 	if err != nil {
-		inv, e.Obstacle = op.Bound, fmt.Errorf("it cannot be read any more: %w", err)
+		inv, e.Obstacle = f.bound, fmt.Errorf("it cannot be read any more: %w", err)
 	}
-	if op.Job != nil {
-		inv, e.Obstacle = op.Bound, errors.New("a fleet run has only a copy of it")
+	if f.isCopy {
+		inv, e.Obstacle = f.bound, errors.New("a fleet run has only a copy of it")
 	}
-	e.File, e.Corrections = inv.Corrections(cluster, observed)
 	for _, h := range observed.Before {
 		if !slices.Contains(observed.Members, h.Name) {
 			e.Unused = append(e.Unused, h.Member.ClientURLs...)
 		}
 	}
-	if e.Obstacle == nil && slices.ContainsFunc(e.Corrections, func(c inventory.Correction) bool { return !c.IsComputed }) {
-		e.Obstacle = op.correctText(e, inv, sources)
+	if f.onlyAdds {
+		now, _ := inv.Choose(cluster) // it was chosen before
+		listed := lists.Map(observed.Before, func(h engine.HostSpec) string { return h.Name })
+		observed.Members = lists.AppendNew(slices.Clone(now.Members), lists.Without(observed.Members, listed...)...)
 	}
-	if op.Past != nil || op.Saved != nil { // the operator may be in another folder than this process
+	e.File, e.Corrections = inv.Corrections(cluster, observed)
+	if e.Obstacle == nil && slices.ContainsFunc(e.Corrections, func(c inventory.Correction) bool { return !c.IsComputed }) {
+		e.Obstacle = f.correctText(e, inv, sources)
+	}
+	if f.isElsewhere {
 		e.File = absolute(e.File)
 	}
 	return e
 }
 
-func (op *Operation) rereadInventory(read site.Reader, sources map[string][]byte) (*inventory.Inventory, error) {
-	inv, _, err := read.LoadInventory(op.Invocation.Inventory, op.Program.Cluster.Name, sources)
+func (f inventoryFile) rereadInventory(read site.Reader, sources map[string][]byte) (*inventory.Inventory, error) {
+	inv, _, err := read.LoadInventory(f.path, f.cluster, sources)
 	if err == nil {
-		_, err = inv.Choose(op.Program.Cluster.Name)
+		_, err = inv.Choose(f.cluster)
 	}
 	return inv, err
 }
 
 // correctText sets the texts of e, if the new one is a valid inventory that can be written.
-func (op *Operation) correctText(e *InventoryEdit, old *inventory.Inventory, sources map[string][]byte) error {
-	text, err := inventory.Correct(sources[e.File], op.Program.Cluster.Name, e.Corrections)
+func (f inventoryFile) correctText(e *InventoryEdit, old *inventory.Inventory, sources map[string][]byte) error {
+	text, err := inventory.Correct(sources[e.File], f.cluster, e.Corrections)
 	if err != nil {
 		return err
 	}
 	corrected := maps.Clone(sources)
 	corrected[e.File] = text
-	now, err := op.rereadInventory(site.ReaderOf(corrected), map[string][]byte{})
+	now, err := f.rereadInventory(site.ReaderOf(corrected), map[string][]byte{})
 	if err != nil {
 		return fmt.Errorf("it would not be valid: %w", err)
 	}
-	e.Effects = op.describeEffects(old, now)
+	e.Effects = f.describeEffects(old, now)
 	if err := site.CheckEditable(e.File); err != nil {
 		return err
 	}
@@ -203,12 +224,12 @@ func (op *Operation) correctText(e *InventoryEdit, old *inventory.Inventory, sou
 	return nil
 }
 
-// WriteInventory writes the edit, and sets Written or Obstacle. It works the edit out again, since the
+// Write writes the edit, and sets Written or Obstacle. It works the edit out again, since the
 // file may have changed while the operator was asked.
-func (op *Operation) WriteInventory(e *InventoryEdit) {
+func (e *InventoryEdit) Write() {
 	file := e.File
 	err := site.EditFile(file, func() ([]byte, error) {
-		*e = *op.prepareEdit(e.observed)
+		*e = *e.source.prepareEdit(e.observed)
 		if e.New == nil || e.File != file {
 			return nil, errors.New("it has changed since it was read")
 		}
@@ -221,17 +242,17 @@ func (op *Operation) WriteInventory(e *InventoryEdit) {
 
 // describeEffects says what depends on the old inventory: open runs, timers, and saved plans. Those of
 // other clusters in the same file do if a spare host has become a member, or a member a spare host.
-func (op *Operation) describeEffects(old, now *inventory.Inventory) (effects []string) {
-	own, others := op.Program.Cluster.Name, []string{}
+func (f inventoryFile) describeEffects(old, now *inventory.Inventory) (effects []string) {
+	own, others := f.cluster, []string{}
 	for _, c := range now.Clusters {
 		if c.Name != own && old.DigestOf(c.Name) != now.DigestOf(c.Name) {
 			others = append(others, c.Name)
 		}
 	}
-	records, _ := runs.Runs(op.state) // without them there is only less to say
+	records, _ := runs.Runs(f.state) // without them there is only less to say
 	for _, r := range records {
 		isOpen := slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State)
-		if isOpen && !r.Apart && r.Cluster == own && r.Inventory == op.hooks.DigestWith(old.DigestOf(own)) {
+		if isOpen && !r.Apart && r.Cluster == own && r.Inventory == f.hooks.DigestWith(old.DigestOf(own)) {
 			effects = append(effects, fmt.Sprintf("Run %s (%s) is open and has the old values, so its resume may be refused. To close it: %s", r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID)))
 		}
 	}

@@ -73,17 +73,22 @@ func (o *Origin) FollowRestores(c engine.Cluster, state string, survey Survey) (
 	if c.ID == "" || len(last.Names) == 0 {
 		return o.Follow(c, state, survey)
 	}
-	isStranger := func(m world.Member) bool { return !slices.Contains(last.Names, m.Name) }
 	c.ID = ""
 	c, err := o.Follow(c, state, func(id string, endpoints []string) world.Cluster {
 		found := survey(id, endpoints)
-		if id == "" && slices.ContainsFunc(found.Members, isStranger) {
+		if id == "" && !HasOnlyMembers(found, last.Names) {
 			return world.Cluster{}
 		}
 		return found
 	})
 	c.ID = cmp.Or(c.ID, last.ID) // if it was not found, nothing else is taken for it
 	return c, err
+}
+
+// HasOnlyMembers reports whether each member has one of these names. Only then may a cluster with a new ID be taken for
+// the restored one without further proof.
+func HasOnlyMembers(c world.Cluster, names []string) bool {
+	return !slices.ContainsFunc(c.Members, func(m world.Member) bool { return !slices.Contains(names, m.Name) })
 }
 
 const observationFile = "members.json"

@@ -13,7 +13,7 @@ import (
 // classify puts the facts into the terms of package recovery. The hosts come in the order of the inventory.
 func (j *judge) classify() recovery.State {
 	_, hasSpare := j.findSpare()
-	s := recovery.State{Cluster: j.Cluster, ClusterID: j.ID, History: j.Sources, SparesAreGone: len(j.Spares) > 0 && !hasSpare}
+	s := recovery.State{Cluster: j.Cluster, ClusterID: j.ID, History: j.Sources, SparesAreGone: len(j.listSpares()) > 0 && !hasSpare}
 	for _, h := range j.InventoryHosts {
 		if m := j.memberOn(h.Name); m != nil {
 			s.Machines = append(s.Machines, j.classifyMember(*m))

@@ -89,6 +89,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.judgeUnasked()
 		j.judgeUnlisted()
 		j.judgeInventory()
+		j.judgeSettings(j.listNonMembers())
 		j.judgeAlarms()
 		j.judgeData()
 		j.judgeDatabase()

@@ -80,7 +80,7 @@ func (j *judge) judgeUnlisted() {
 		return
 	}
 	voters := hostsOf(lists.Filter(j.members, func(m world.Member) bool { return m.Host != "" && !m.Learner }))
-	f := j.add(Note, "not-in-inventory", prose.List(unlisted), MembersOnSpares{voters})
+	f := j.add(Note, "not-in-inventory", prose.List(unlisted), MembersOnSpares{voters, unlisted, j.listNonMembers()})
 	if len(j.Move.Hosts) == 0 {
 		return
 	}
@@ -92,4 +92,15 @@ func (j *judge) judgeUnlisted() {
 	}
 	f.Cure = Cure{Kind: ResumeMove, RunID: run.ID}
 	f.offer(j.continueRun(*run)...)
+}
+
+// judgeWithoutHost is for a member whose peer URLs no host of the inventory has.
+func (j *judge) judgeWithoutHost(m world.Member) {
+	p := MemberWithoutHost{PeerURLs: m.PeerURLs}
+	hasJoined := !m.Learner && !j.hasNeverServed(m)
+	hasNewAddress := j.Spec(m.Name) != nil || j.findSuccessor(m) != ""
+	if hasJoined && !hasNewAddress {
+		p.NewVoterID = m.ID
+	}
+	j.add(Note, "not-in-inventory", j.LabelOf(m), p)
 }

@@ -32,7 +32,7 @@ func (j *judge) judgeMembers() {
 			j.judgePeerURLs(m)
 		}
 		if j.HasInventory() && m.Host == "" {
-			j.add(Note, "not-in-inventory", j.LabelOf(m), MemberWithoutHost{m.PeerURLs})
+			j.judgeWithoutHost(m)
 		}
 	}
 	if j.HasQuorum() {

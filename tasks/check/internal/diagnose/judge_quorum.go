@@ -98,6 +98,9 @@ func (j *judge) isUndecided() bool {
 }
 
 func (j *judge) judgeOtherClusters() {
+	if j.judgeSuccession() {
+		return
+	}
 	for _, h := range j.Hosts {
 		run := j.FindRun(h.RestoredBy)
 		isClosed := run != nil && !run.Open && !run.Going

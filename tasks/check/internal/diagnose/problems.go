@@ -47,8 +47,12 @@ type (
 	PeerURLsDiffer struct{ Listed, Configured []string }
 	// PeerURLIsLoopback is a member that the other hosts of the inventory cannot reach.
 	PeerURLIsLoopback struct{ Listed []string }
-	// OutdatedID is an inventory with the cluster ID from before a restore.
-	OutdatedID struct{ RunID, NewID string }
+	// OutdatedID is an inventory with the cluster ID from before a restore, or before its undo.
+	OutdatedID struct {
+		RunID, NewID string
+		IsUndo       bool
+		CanUpdate    bool // init --update finds the new ID
+	}
 	// UnexplainedID is a cluster with another ID than its backups, although no restore has made it.
 	UnexplainedID struct{ BackupID string }
 	// MovedAway is a cluster that a run has moved, and that does not answer on its new hosts.
@@ -86,9 +90,14 @@ type (
 	// LearnerLeft serves, and was not promoted.
 	LearnerLeft struct{}
 	// MemberWithoutHost belongs to no host of the inventory.
-	MemberWithoutHost struct{ PeerURLs []string }
+	MemberWithoutHost struct {
+		PeerURLs   []string
+		NewVoterID string // its ID, if it is a voter that has served and whose name no host has
+	}
 	// MembersOnSpares are voters on hosts that the inventory does not list as members.
-	MembersOnSpares struct{ AllVoters []string }
+	MembersOnSpares struct{ AllVoters, Unlisted, Vacated []string }
+	// SettingsDiffer are hosts that lack some of the inventory's settings.
+	SettingsDiffer struct{ Hosts []string }
 	// AddressesChanged is members with other peer URLs in the inventory than in the member list.
 	AddressesChanged struct{ Members []world.Member }
 	// NameTaken is a member that is listed under the name of another host.

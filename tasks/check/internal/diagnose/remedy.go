@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
@@ -170,12 +171,24 @@ func (j *judge) hostOf(m world.Member) string {
 
 // findSpare returns a host that can get a new member, or else someHost.
 func (j *judge) findSpare() (host string, ok bool) {
-	for _, host := range j.Spares {
+	for _, host := range j.listSpares() {
 		if j.Cluster.OnHost(host) == nil && !slices.Contains(j.LostSpares, host) {
 			return host, true
 		}
 	}
 	return someHost, false
+}
+
+// listSpares leaves out the hosts that keep or take the backups. With a member there, one failure would affect both.
+func (j *judge) listSpares() []string {
+	spares := j.Spares
+	for _, destination := range j.Client.Backups {
+		spares = lists.Without(spares, destination.Host)
+	}
+	for _, timer := range j.Timers {
+		spares = lists.Without(spares, timer.Host)
+	}
+	return spares
 }
 
 // listHosts is the value of a variable that is a list of hosts.

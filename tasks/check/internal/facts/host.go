@@ -74,6 +74,10 @@ type Host struct {
 	Next       *configure.NextStart // how it differs from the etcd that runs; nil if that is not known
 	Changes    []Change             // the values of Next.Settings
 
+	// How the host differs from the inventory.
+	Unapplied   []Unapplied           `json:",omitempty"`
+	Successions []snapshot.Succession `json:",omitempty"` // read only if the host has another cluster ID
+
 	// The data and its disk.
 	DataDir, WALDir string
 	NoData          bool  // DataDir is shown to have no data of a member
@@ -205,6 +209,9 @@ type Change struct {
 	Flag      string
 	Now, Next Setting
 }
+
+// Unapplied is one of the inventory's settings that a host does not have. Secrets are masked, and "" means not set.
+type Unapplied struct{ Flag, Wanted, Actual string }
 
 // Pod is the manifests of a static pod; zero for a unit.
 type Pod struct {

@@ -71,7 +71,10 @@ func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 			all.Go(func() { h.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) }) // an error proves nothing
 		}
 		if isDown(h) {
-			all.Go(func() { g.examineDown(ctx, r, h) })
+			all.Go(func() {
+				g.examineDown(ctx, r, h)
+				h.readSuccessions(ctx, r, &g.Facts)
+			})
 		}
 	}
 }

@@ -181,6 +181,7 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 	}
 	if len(seen.BootSettings().Argv) > 0 {
 		noteStart(h.Host, seen.BootSettings())
+		h.Unapplied = listUnapplied(h.spec, seen.BootSettings())
 		reading.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readStart(ctx, r) }) })
 	}
 	reading.Go(func() { h.Incompatible = onhost.WhyIncompatible(ctx, r) })

@@ -44,8 +44,7 @@ func (w Writer) clusterProblem(f *diagnose.Finding) *Text {
 		}
 		return say(cause, "")
 	case diagnose.OutdatedID:
-		return say(fmt.Sprintf("Run %s has restored the cluster, but the inventory still has the old cluster ID, %s.", p.RunID, w.ID),
-			fmt.Sprintf("Set id = %q in the inventory's cluster block, and remove lost hosts from its members.", p.NewID))
+		return w.describeOutdatedID(p)
 	case diagnose.UnexplainedID:
 		return say(fmt.Sprintf("The members belong to cluster %s, but the backups are from cluster %s, and no restore by etcdplay explains the difference.", w.ID, p.BackupID),
 			"If this cluster is the right one, set id in the inventory to its ID, or take a backup.")

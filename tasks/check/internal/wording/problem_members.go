@@ -43,12 +43,11 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 		return say("Member "+f.About+" is a learner: it has no vote, and does not help if another member fails.",
 			"Promote it, unless a run is adding it right now.")
 	case diagnose.MemberWithoutHost:
-		return say("Member "+f.About+" belongs to no host of the inventory: none has one of its peer URLs, "+strings.Join(p.PeerURLs, ", ")+".",
-			"Add its host to the inventory.")
+		return w.describeWithoutHost(f, p)
 	case diagnose.MembersOnSpares:
-		return say(fmt.Sprintf("The cluster has members on %s, which the inventory does not list as members.", f.About)+
-			when(len(w.Move.Hosts) > 0, " No endpoint of the inventory answers, so playbooks do not find the cluster."),
-			adviseMembers(p.AllVoters)+" If a move was abandoned halfway, run move-cluster again to finish it.")
+		return w.describeOnSpares(f, p)
+	case diagnose.SettingsDiffer:
+		return w.describeSettings(p)
 	case diagnose.AddressesChanged:
 		causes := lists.Map(p.Members, func(m world.Member) string {
 			return fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", prose.List(w.Spec(m.Host).Member.PeerURLs), m.Host, prose.List(m.PeerURLs))
