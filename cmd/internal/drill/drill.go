@@ -118,6 +118,7 @@ type Drill struct {
 	Authority []string
 
 	site            Site
+	typing          *colleague // nil while the first operator types
 	original        []member
 	members, spares int    // before the faults
 	mayStayTwo      bool   // the operator has chosen that size, so repair may end by offering a third member

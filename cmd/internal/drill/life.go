@@ -36,6 +36,8 @@ type Life struct {
 	ranges   []source // of the recording, after the last job
 	hasV2Key bool
 	said     string // all that the commands of the current job have printed
+
+	colleague *colleague // nil before AddColleague
 }
 
 // ErrOver says that a life cannot go on. Its result has the breach.
@@ -66,6 +68,8 @@ type Job struct {
 	Abort bool
 	// Choice is a part of the right command, in case that a refusal offers several.
 	Choice string
+	// ByColleague says that the second operator types the job; see AddColleague.
+	ByColleague bool
 }
 
 // Run returns the job that runs a playbook. Each of vars is NAME=VALUE.
@@ -90,7 +94,11 @@ func (l *Life) Do(ctx context.Context, j Job) (isDone bool, err error) {
 	l.said, l.questions = "", nil
 	before, cluster := maps.Clone(l.current), l.original[0].cluster
 	stop := l.startWriter(ctx)
-	isDone, err = l.Type(ctx, j)
+	if j.ByColleague {
+		isDone, err = l.typeAsColleague(ctx, j)
+	} else {
+		isDone, err = l.Type(ctx, j)
+	}
 	acknowledged := stop()
 	maps.Copy(l.written, acknowledged)
 	maps.Copy(l.current, acknowledged)

@@ -26,7 +26,7 @@ func (l *Life) Type(ctx context.Context, j Job) (isDone bool, err error) {
 			pending = pending[:len(pending)-1]
 			continue
 		}
-		isEdited, err := editAsPrinted(l.home.Inventory(), end.refusal)
+		isEdited, err := editAsPrinted(l.inventory(), end.refusal)
 		if err != nil {
 			return false, err
 		}
@@ -34,8 +34,15 @@ func (l *Life) Type(ctx context.Context, j Job) (isDone bool, err error) {
 		refusals++
 		switch {
 		case refusals > maxDetours, !hasCommand && !isEdited:
-			l.breach(Advice, "%s is a dead end: %.400s", j.Name(), oneLine(end.refusal))
-			return false, nil
+			hasCaughtUp, err := l.catchUp(ctx)
+			if err != nil {
+				return false, err
+			}
+			if !hasCaughtUp {
+				l.breach(Advice, "%s is a dead end: %.400s", j.Name(), oneLine(end.refusal))
+				return false, nil
+			}
+			pending, refusals = []Job{j}, 0
 		case hasCommand && advised.replaces(*next):
 			next.Args = advised.Args
 		case hasCommand:
@@ -109,7 +116,7 @@ func (l *Life) attempt(ctx context.Context, j Job) (ending, error) {
 }
 
 func (l *Life) hasRun(ctx context.Context, id string) bool {
-	out, _ := l.site.Etcdplay(ctx, "runs", "--json").Output() // without a list, there is no run to close
+	out, _ := l.command(ctx, "runs", "--json").Output() // without a list, there is no run to close
 	return id != "" && bytes.Contains(out, []byte(id))
 }
 
@@ -150,7 +157,7 @@ func (l *Life) enter(ctx context.Context, args ...string) (answer, error) {
 }
 
 func (l *Life) fingerprint() ([]string, error) {
-	inventory, err := os.ReadFile(l.home.Inventory())
+	inventory, err := os.ReadFile(l.inventory())
 	if err != nil {
 		return nil, err
 	}

@@ -116,7 +116,7 @@ func (d *Drill) converse(ctx context.Context, args []string, each func([]byte, *
 		return a, err
 	}
 	screen := &typist{keyboard: keyboard}
-	cmd := d.site.Etcdplay(ctx, args...)
+	cmd := d.command(ctx, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdin, stdout, screen, 5*time.Second
 	d.Logf("$ etcdplay %s", strings.Join(args, " "))
 	if err := cmd.Start(); err != nil {

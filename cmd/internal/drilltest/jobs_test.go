@@ -79,6 +79,10 @@ var jobs = []job{
 	},
 }
 
+// firstOperatorsJobs edit more of the inventory than init --update does. Only a merge would bring a colleague's edit to the
+// first operator, and a life has none.
+var firstOperatorsJobs = []string{"move-data", "enable-auth", "disable-auth", "enable-tls", "rotate-ca", "change-address"}
+
 // notDrawn has the other playbooks that people run, each with the reason.
 var notDrawn = map[string]string{
 	"bootstrap":        "it is a beginning",

@@ -67,6 +67,9 @@ func (l *life) pass(ctx context.Context, jobs []turn) error {
 	if err := l.create(ctx); err != nil {
 		return err
 	}
+	if err := l.judge.AddColleague(l.dir + "/colleague"); err != nil {
+		return err
+	}
 	for i, t := range jobs {
 		if err := l.lookAround(ctx); err != nil {
 			return err
@@ -206,7 +209,14 @@ func (l *life) take(ctx context.Context, t turn) error {
 		l.judge.Logf("%s does not apply", t.name)
 		return nil
 	}
+	t.byColleague = t.byColleague && !slices.Contains(firstOperatorsJobs, t.name)
 	l.judge.Logf("---- %s", t)
+	if t.byColleague {
+		if err := l.judge.RepairAsColleague(ctx); err != nil {
+			l.draw.jobs = append(l.draw.jobs, t)
+			return err
+		}
+	}
 	j, err := kind.prepare(ctx, l)
 	if errors.Is(err, errUnfit) {
 		l.judge.Logf("%v", err)
@@ -219,6 +229,7 @@ func (l *life) take(ctx context.Context, t turn) error {
 	if !kind.mustEnd || !t.abort {
 		j.KillAt, j.Abort = t.killAt, t.abort
 	}
+	j.ByColleague = t.byColleague
 	isDone, err := l.judge.Do(ctx, j)
 	if err != nil || !isDone {
 		return err

@@ -24,6 +24,8 @@ type turn struct {
 	name   string // "" until it is drawn among the jobs that apply
 	killAt int    // as in drill.Job
 	abort  bool
+
+	byColleague bool // as in drill.Job
 }
 
 // The accidents of a life, beside the faults of the catalogue.
@@ -50,6 +52,11 @@ func newLife(seed uint64) draw {
 		d.jobs[r.IntN(len(d.jobs))] = turn{killAt: 1 + r.IntN(90), abort: r.IntN(2) == 0}
 	}
 	d.faults[0].kind = []string{"", "", "", keysDeleted, allLost, allLost}[r.IntN(6)]
+	if r.IntN(2) == 0 { // drawn last, so that the rest of a seed's life does not depend on it
+		for i := 1; i < len(d.jobs); i++ {
+			d.jobs[i].byColleague = r.IntN(2) == 0
+		}
+	}
 	return d
 }
 
@@ -66,8 +73,14 @@ func (p past) String() string {
 // anyJob is how a job is written that is not drawn yet.
 const anyJob = "any"
 
+// colleaguePrefix marks a job of the second operator.
+const colleaguePrefix = "colleague/"
+
 func (t turn) String() string {
 	name := cmp.Or(t.name, anyJob)
+	if t.byColleague {
+		name = colleaguePrefix + name
+	}
 	switch {
 	case t.killAt == 0:
 		return name
@@ -99,11 +112,12 @@ var writtenTurn = regexp.MustCompile(`^([\w-]+)(?::(resume|abort)@(\d\d?))?$`)
 
 func parseTurns(text string) (all []turn, err error) {
 	for one := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
-		found := writtenTurn.FindStringSubmatch(one)
+		written, byColleague := strings.CutPrefix(one, colleaguePrefix)
+		found := writtenTurn.FindStringSubmatch(written)
 		if found == nil || (found[1] != anyJob && findJob(found[1]) == nil) {
-			return nil, fmt.Errorf("%q is not a job such as scale, scale:resume@40 or scale:abort@40", one)
+			return nil, fmt.Errorf("%q is not a job such as scale, colleague/scale, scale:resume@40 or scale:abort@40", one)
 		}
-		t := turn{name: strings.TrimPrefix(found[1], anyJob), abort: found[2] == "abort"}
+		t := turn{name: strings.TrimPrefix(found[1], anyJob), abort: found[2] == "abort", byColleague: byColleague}
 		t.killAt, _ = strconv.Atoi(found[3]) // zero if it is not killed
 		all = append(all, t)
 	}
