@@ -30,9 +30,10 @@ func TestOutdatedInventory(t *testing.T) {
 		"a colleague's restore": {
 			func(f *fixture) {
 				f.Client.ID, f.Cluster, f.Members = "a1", world.Cluster{ID: "b2"}, nil
+				f.Select = []string{"--inventory", "my prod.hcl"}
 				f.Hosts[1].Successions = []snapshot.Succession{{Run: "20261130T091500Z-1f2e", From: "a1", To: "b2"}}
 			},
-			Critical, "began on 2026-11-30 at 09:15 UTC", "etcdplay init --update",
+			Critical, "began on 2026-11-30 at 09:15 UTC", "etcdplay init --update --inventory 'my prod.hcl'",
 		},
 	} {
 		f := healthy(3)

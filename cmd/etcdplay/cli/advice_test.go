@@ -59,6 +59,9 @@ func TestAdvice(t *testing.T) {
 	}
 	t.Logf("%d commands", r.commands)
 	for _, cmd := range newRoot().Commands() {
+		if cmd.Name() == "init" { // it takes these flags only with --update
+			continue
+		}
 		if cmd.Flag("inventory") != nil && cmd.Flag("cluster") != nil && !advice.Selects(cmd.Name()) {
 			t.Errorf("advice.Selects lacks %s", cmd.Name())
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
@@ -24,7 +25,7 @@ func (w Writer) describeOutdatedID(p diagnose.OutdatedID) *Text {
 	}
 	if p.CanUpdate {
 		t.Cure += " Your version control may have that change already. Otherwise, this command writes the new ID and token:"
-		t.Commands = []string{w.Command("init", "--update")}
+		t.Commands = []string{w.updateCommand()}
 	}
 	return t
 }
@@ -54,9 +55,14 @@ func (w Writer) describeOnSpares(f *diagnose.Finding, p diagnose.MembersOnSpares
 	return t
 }
 
+// updateCommand adds the inventory and the cluster itself, because init takes them only with --update.
+func (w Writer) updateCommand() string {
+	return strings.TrimSpace(advice.Command("init", "--update") + " " + advice.Shell(w.Select...))
+}
+
 // listBothWays returns the command that updates the inventory, and then the runs that change the cluster instead.
 func (w Writer) listBothWays(runs ...string) []string {
-	return append([]string{"# If the cluster is right:", w.Command("init", "--update"), "# Only if the inventory is right:"}, runs...)
+	return append([]string{"# If the cluster is right:", w.updateCommand(), "# Only if the inventory is right:"}, runs...)
 }
 
 func (w Writer) describeSettings(p diagnose.SettingsDiffer) *Text {
