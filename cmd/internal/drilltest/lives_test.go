@@ -25,6 +25,7 @@ var fixedLives = map[string]string{
 	"defaults":                "defaults=true jobs=restore-v3,enable-auth,configure,rolling-reboot faults=all-lost",
 	"v2-after-upgrade":        "members=3 release=3.4 v2=true jobs=upgrade,force-new-cluster-v2 faults=keys-deleted",
 	"older-inventory":         "jobs=colleague/restore-v3,undo-restore,colleague/backup faults=keys-deleted",
+	"older-members":           "jobs=restore-v3,scale,colleague/restore-v3 faults=keys-deleted",
 	"recorder-and-empty-disk": "recorder=true jobs=restart-member faults=data-missing@1",
 }
 

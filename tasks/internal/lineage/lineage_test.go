@@ -18,7 +18,7 @@ func parseEntries(text string) (all []Entry) {
 			term = uint64(c - '0')
 			all = append(all, Entry{Index: index, Term: term})
 		case c != '_':
-			all = append(all, Entry{index, term, uint32(c), unicode.IsUpper(c)})
+			all = append(all, Entry{Index: index, Term: term, Sum: uint32(c), IsWrite: unicode.IsUpper(c)})
 		}
 	}
 	return all

@@ -30,16 +30,17 @@ func TestOmittedMembers(t *testing.T) {
 		id, live, want string
 		stored         []Membership
 	}{
-		"on a spare":           {stored: []Membership{data("1", "a", 5, "abcd")}, want: "d"},
-		"added later":          {stored: []Membership{data("1", "a", 5, "abc"), data("1", "b", 6, "abce")}, want: "e"},
-		"removed later":        {stored: []Membership{data("1", "a", 5, "abce"), data("1", "b", 6, "abc")}},
-		"moved":                {stored: []Membership{data("1", "x", 5, "abx")}},
-		"one foreign disk":     {stored: []Membership{data("2", "x", 9, "xyz"), data("1", "b", 6, "abc")}},
-		"only a foreign disk":  {id: "1", stored: []Membership{data("2", "x", 9, "xyz")}},
-		"outdated id":          {id: "1", stored: []Membership{data("2", "a", 9, "abce")}, want: "e"},
-		"without any database": {stored: []Membership{{}}, live: "abce", want: "e"},
-		"alone, without a WAL": {stored: []Membership{data("", "", 5, "x")}},
-		"new hosts":            {stored: []Membership{{}}},
+		"on a spare":            {stored: []Membership{data("1", "a", 5, "abcd")}, want: "d"},
+		"added later":           {stored: []Membership{data("1", "a", 5, "abc"), data("1", "b", 6, "abce")}, want: "e"},
+		"removed later":         {stored: []Membership{data("1", "a", 5, "abce"), data("1", "b", 6, "abc")}},
+		"moved":                 {stored: []Membership{data("1", "x", 5, "abx")}},
+		"one foreign disk":      {stored: []Membership{data("2", "x", 9, "xyz"), data("1", "b", 6, "abc")}},
+		"only a foreign disk":   {id: "1", stored: []Membership{data("2", "x", 9, "xyz")}},
+		"outdated id":           {id: "1", stored: []Membership{data("2", "a", 9, "abce")}, want: "e"},
+		"outdated id and hosts": {id: "1", stored: []Membership{data("2", "a", 9, "aef")}, want: "ef"},
+		"without any database":  {stored: []Membership{{}}, live: "abce", want: "e"},
+		"alone, without a WAL":  {stored: []Membership{data("", "", 5, "x")}},
+		"new hosts":             {stored: []Membership{{}}},
 	} {
 		inventory := engine.Cluster{ID: c.id, Members: []string{"a", "b", "c"}, PeerURLs: map[string][]string{}}
 		for _, m := range newMembers("abcd") {

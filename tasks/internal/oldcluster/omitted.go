@@ -68,11 +68,10 @@ func FindOmitted(ctx context.Context, l engine.Look, hosts []string, live world.
 func compare(inventory engine.Cluster, stored []Membership, live world.Cluster) Omitted {
 	isListed := func(m world.Member) bool {
 		hasData := slices.ContainsFunc(stored, func(s Membership) bool { return s.Own == m.ID })
-		hasAddress := slices.ContainsFunc(inventory.Members, func(host string) bool { return world.SharesAddress(inventory.PeerURLs[host], m.PeerURLs) })
 		// A host with a new address and without data shows its member only by the name, unless that member runs elsewhere.
 		seen := live.Member(m.ID)
 		hasName := slices.Contains(inventory.Members, m.Name) && (seen == nil || seen.Version == "")
-		return hasData || hasAddress || hasName
+		return hasData || hasAddressIn(inventory, m) || hasName
 	}
 	members := chooseList(inventory, stored, isListed)
 	if len(members) == 0 && live.Known {
@@ -82,6 +81,10 @@ func compare(inventory engine.Cluster, stored []Membership, live world.Cluster) 
 		return Omitted{voters: 1}
 	}
 	return Omitted{Members: slices.DeleteFunc(slices.Clone(members), isListed), voters: lists.Count(members, isVoter)}
+}
+
+func hasAddressIn(inventory engine.Cluster, m world.Member) bool {
+	return slices.ContainsFunc(inventory.Members, func(host string) bool { return world.SharesAddress(inventory.PeerURLs[host], m.PeerURLs) })
 }
 
 // chooseList returns the newest member list of the cluster that is replaced. A host may have the data of another one.
@@ -99,8 +102,10 @@ func chooseList(inventory engine.Cluster, stored []Membership, isListed func(wor
 	}
 	var best Membership
 	for _, s := range stored {
-		isOnMostHosts := 2*lists.Count(s.Members, isListed) > len(inventory.Members) // then the inventory's id is out of date
-		isForeign := world.IsOtherCluster(s.Cluster, inventory.ID) && !isOnMostHosts
+		// In both cases, the inventory's id may be out of date.
+		isOnMostHosts := 2*lists.Count(s.Members, isListed) > len(inventory.Members)
+		sharesAddress := slices.ContainsFunc(s.Members, func(m world.Member) bool { return hasAddressIn(inventory, m) })
+		isForeign := world.IsOtherCluster(s.Cluster, inventory.ID) && !isOnMostHosts && !sharesAddress
 		if len(s.Members) > 0 && !isForeign && isBetter(s, best) {
 			best = s
 		}
@@ -135,7 +140,7 @@ func IsNamed(m world.Member, names []string) bool {
 
 // Judge is Q12 for the omitted members, which a run cannot stop. lost has those that the operator has declared lost.
 func (o Omitted) Judge(lost []string) world.Verdict {
-	const add = "add the hosts to the inventory's members"
+	const add = "add the hosts to the inventory's members (the command init does that with --update)"
 	declare := "`--var lost_members=" + strings.Join(lists.Map(o.Members, world.Member.Label), ",") + "`"
 	mayReturn := lists.Filter(o.Members, func(m world.Member) bool { return isVoter(m) && !IsNamed(m, lost) })
 	var v world.Verdict
