@@ -43,7 +43,9 @@ func tryBases(ctx context.Context, l engine.Look, named string, q assemble.Reque
 	r, err = assembleHere(ctx, l, q)
 	said, isAnswer := errors.AsType[*onhost.Error](err)
 	endsEarly := r.Revision < r.HighestRevision && r.BaseKind != assemble.FromSnapshot
-	mayImprove := (err == nil && (!r.Complete || endsEarly)) || (isAnswer && said.Code == assemble.CodeNothing)
+	lacksWrites := err == nil && (!r.Complete || endsEarly)
+	hasFoundNothing := isAnswer && said.Code == assemble.CodeNothing
+	mayImprove := lacksWrites || hasFoundNothing
 	if mayImprove && len(names) > 1 {
 		notes = append(notes, fetchBackups(ctx, l, names[1:], &q)...)
 		r, err = assembleHere(ctx, l, q)

@@ -35,7 +35,7 @@ type Omitted struct {
 
 	voters    int            // of the whole cluster
 	answering []world.Member // of Members
-	unread    string         // why there is no member list, although a host may have one
+	unread    string         // the errors of the hosts, if no member list could be read
 }
 
 // FindOmitted takes the members from the data on the hosts, and so also works while the cluster is down. It uses the

@@ -104,7 +104,9 @@ func (j *judge) judgeLeftovers(h *facts.Host) {
 	isTemporary := !strings.HasPrefix(run.Playbook, "configure") && slices.Equal(h.Leftovers.Settings, []string{"snapshot-count"})
 	mayRevert := slices.Contains(changingOnlyFiles, run.Playbook)
 	isKnownToDiffer := serves && h.Next != nil
-	mayStart := !serves && !h.Runs() && !j.hasDivergedWAL(h) && j.HasQuorum() && j.findDivergence(h) == NotDiverged
+	isStopped := !serves && !h.Runs()
+	hasDiverged := j.hasDivergedWAL(h) || j.findDivergence(h) != NotDiverged
+	mayStart := isStopped && j.HasQuorum() && !hasDiverged
 
 	f := j.addOn(Warning, "change-left", h, ChangeLeft{*run, h.Leftovers})
 	switch {
