@@ -3,6 +3,7 @@ package engine
 import (
 	"crypto/rand"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
@@ -34,3 +35,10 @@ var runID = lazyregexp.New(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$`)
 
 // IsRunID reports whether a text has the form of a run's ID.
 func IsRunID(text string) bool { return runID.MatchString(text) }
+
+// TimeOfID returns when the run with this ID began, or the zero time if the ID does not begin with a date.
+func TimeOfID(id string) time.Time {
+	stamp, _, _ := strings.Cut(id, "-")
+	began, _ := time.Parse(IDTime, stamp) // an error comes with the zero time
+	return began
+}

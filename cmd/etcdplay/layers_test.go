@@ -58,7 +58,7 @@ var layers = []layer{
 	{path: "engine/conn/local", ours: []string{"engine/conn", "engine/conn/internal"}, others: connLibraries},
 	{path: "engine/conn/ssh", ours: []string{"engine/conn", "engine/conn/internal"}, others: append([]string{"github.com/klauspost/compress"}, connLibraries...)},
 	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local", "engine/signing"}, others: connLibraries},
-	{path: "engine/conn/internal", ours: []string{"engine/conn"}, others: connLibraries},
+	{path: "engine/conn/internal", ours: []string{"engine/conn", "engine/journal"}, others: connLibraries},
 	{path: "engine/conn", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/internal/outcome", ours: andContract(), others: engineLibraries},
 	{path: "engine/internal/evaluate", ours: andContract("outcome"), others: engineLibraries},

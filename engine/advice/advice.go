@@ -69,7 +69,13 @@ func (s Selection) Command(words ...string) string { return s.addFlags(Command(w
 // addFlags adds the flags to a command that takes them, and does not choose otherwise.
 func (s Selection) addFlags(command string) string {
 	words := strings.Fields(command)
-	if len(words) < 2 || !Selects(words[1]) || slices.Contains(words, "--inventory") || slices.Contains(words, "-i") {
+	if len(words) < 2 {
+		return command
+	}
+	updatesInventory := words[1] == "init" && slices.Contains(words, "--update")
+	takesFlags := Selects(words[1]) || updatesInventory
+	hasInventory := slices.Contains(words, "--inventory") || slices.Contains(words, "-i")
+	if !takesFlags || hasInventory {
 		return command
 	}
 	for flag := range slices.Chunk(s, 2) {

@@ -22,6 +22,8 @@ func TestComplete(t *testing.T) {
 		`after "x": ` + Run("x", "v=it's `\""):                     "after \"x\": `etcdplay run x --var 'v=it'\\''s `\"'" + flags + "`",
 		Inline("plan", "x", "--cluster", "other"):                  "`etcdplay plan x --cluster other --inventory 'my `own` site.hcl'`",
 		Inline("check", "-i", "other.hcl"):                         "",
+		Inline("init", "--update"):                                 "`etcdplay init --update" + flags + "`",
+		Inline("init", "node1"):                                    "",
 		Inline("resume", "ID"):                                     "",
 		"etcdplay check takes addresses":                           "",
 		"the value \"see `etcdplay check`\" is wrong":              "",

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -134,7 +133,7 @@ func listUnrecorded(files []store.File, byName map[string]store.File) (all []Bac
 			"The backup may be intact, so it is kept until you remove it. " +
 			"To restore it, unpack it with age and zstd, and pass the path of the snapshot"}
 		b.Name, b.Cluster, b.Object.Size = m[1], path.Dir(f.Name), f.Size
-		b.Taken, _ = runStart(b.Name) // as in newBackup
+		b.Taken = engine.TimeOfID(b.Name) // as in newBackup
 		all = append(all, b)
 	}
 	return all
@@ -186,13 +185,7 @@ func newBackup(name string, text []byte, err error) Backup {
 	}
 	b.Name, b.Cluster = run, folder
 	if b.State != Complete {
-		b.Taken, _ = runStart(run) // filePattern ensures that it has a time, which may be no date
+		b.Taken = engine.TimeOfID(run) // filePattern ensures that it has a time, which may be no date
 	}
 	return b
-}
-
-// runStart returns when the run with this ID began.
-func runStart(id string) (time.Time, error) {
-	at, _, _ := strings.Cut(id, "-")
-	return time.Parse(engine.IDTime, at)
 }

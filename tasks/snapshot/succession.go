@@ -60,14 +60,19 @@ type keptDir struct {
 	replacedBy, undoneBy string // one of the two has the ID of the run
 }
 
+// listSiblings lists the directory that contains dir.
+func listSiblings(ctx context.Context, r conn.Reader, dir string) ([]conn.Info, error) {
+	parent, err := conn.Resolve(ctx, r, path.Dir(dir))
+	if err != nil {
+		return nil, err
+	}
+	return r.ReadDir(ctx, parent)
+}
+
 // listKeptDirs also looks into the data directory, because only member is replaced in a mount point.
 func listKeptDirs(ctx context.Context, r conn.Reader, dataDir string) (all []keptDir, err error) {
 	for _, live := range []string{path.Clean(dataDir), path.Join(dataDir, "member")} {
-		var entries []conn.Info
-		parent, err := conn.Resolve(ctx, r, path.Dir(live))
-		if err == nil {
-			entries, err = r.ReadDir(ctx, parent)
-		}
+		entries, err := listSiblings(ctx, r, live)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}

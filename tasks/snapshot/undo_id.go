@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -45,11 +44,7 @@ func listRestores(ctx context.Context, l engine.Look, host string) (ids []string
 	if m, isRestored, _ := readMarker(ctx, r, dir); isRestored {
 		ids = append(ids, m.Run)
 	}
-	parent, err := conn.Resolve(ctx, r, path.Dir(dir))
-	if err != nil {
-		return ids
-	}
-	entries, _ := r.ReadDir(ctx, parent)
+	entries, _ := listSiblings(ctx, r, dir)
 	for _, e := range entries {
 		rest, isPoint := strings.CutPrefix(path.Base(e.Path), path.Base(dir)+pointInfix)
 		if id, isComplete := strings.CutSuffix(rest, ".json"); isPoint && isComplete {

@@ -44,7 +44,7 @@ func List(stateDir string) (list []Summary, err error) {
 		switch f, err := Read(stateDir, id); {
 		case errors.Is(err, runs.ErrInput): // the folder has only the logs of a worker
 		case err != nil:
-			created, _ := time.Parse(engine.IDTime, strings.Split(id, "-")[0]) // the zero time sorts last
+			created := engine.TimeOfID(id) // the zero time sorts last
 			list = append(list, Summary{ID: id, Created: created, State: State(runs.RunUnreadable)})
 		case !f.Dry:
 			list = append(list, f.Summarize())

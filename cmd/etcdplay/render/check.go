@@ -15,6 +15,13 @@ import (
 // checkMargin is the column in which the text of a finding begins.
 const checkMargin = "          "
 
+// alwaysShown has the codes of the notes that are printed without --verbose.
+var alwaysShown = map[string]bool{
+	"run-open":         true, // the work is half done, however well the cluster serves
+	"run-elsewhere":    true, // the same, on another machine
+	"not-in-inventory": true, // playbooks would not manage the member
+}
+
 // Check returns the report for people: the verdict, then what is wrong, worst first. width is
 // that of the terminal, 0 if there is none. With Verbose it also has the notes and a table of
 // the members.
@@ -32,10 +39,8 @@ func (p Paint) Check(r check.Report, width int) string {
 	}
 	notes := 0
 	for _, f := range r.Findings {
-		isAlwaysShown := f.Code == "run-open" || f.Code == "run-elsewhere" // its work is half done, however well the cluster serves
 		showsNotes := p.Verbose || r.Speed != nil
-		omitsMember := f.Code == "not-in-inventory" // playbooks would not manage that member
-		if f.Level <= check.Note && !showsNotes && !isAlwaysShown && !omitsMember {
+		if f.Level <= check.Note && !showsNotes && !alwaysShown[f.Code] {
 			notes++
 			continue
 		}

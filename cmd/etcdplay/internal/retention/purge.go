@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
@@ -114,7 +113,7 @@ func (p *Purge) ListRecords(removing []*Leftover) (old []*Run) {
 // ListFleets returns the IDs of the fleet runs that have something to remove.
 func (p *Purge) ListFleets() (ids []string) {
 	for id, f := range p.fleets {
-		if began := startOf(id); began.Before(p.before) && f.written.Before(p.before) && (f.isOver() || len(f.spare) > 0) {
+		if began := engine.TimeOfID(id); began.Before(p.before) && f.written.Before(p.before) && (f.isOver() || len(f.spare) > 0) {
 			ids = append(ids, id)
 		}
 	}
@@ -149,13 +148,6 @@ func (p *Purge) removeNoted(id string, remove func() error) error {
 	return engine.Tag(cmp.Or(err, noted), runs.ErrState)
 }
 
-// startOf returns the time in an ID; zero if it is no date.
-func startOf(id string) time.Time {
-	text, _, _ := strings.Cut(id, "-")
-	at, _ := time.Parse(engine.IDTime, text)
-	return at
-}
-
 // purgedFile is empty, so that it can be made on a full disk. Its time of modification is that in the
 // newest ID whose record was purged.
 func purgedFile(state string) string { return filepath.Join(state, "purged") }
@@ -167,11 +159,11 @@ func notePurged(state, id string) error {
 	if err := os.WriteFile(purgedFile(state), nil, 0o600); err != nil {
 		return err
 	}
-	return os.Chtimes(purgedFile(state), time.Time{}, startOf(id))
+	return os.Chtimes(purgedFile(state), time.Time{}, engine.TimeOfID(id))
 }
 
 // MayBePurged reports whether a run that has no record may have had one.
 func MayBePurged(state, id string) bool {
 	info, err := os.Lstat(purgedFile(state))
-	return err == nil && !startOf(id).After(info.ModTime())
+	return err == nil && !engine.TimeOfID(id).After(info.ModTime())
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
@@ -110,14 +111,5 @@ func changeNote(dir, name, line string) error {
 		}
 		return nil
 	}
-	f, err := os.CreateTemp(dir, "."+name)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // it is there only after an error
-	_, err = f.WriteString(line + "\n")
-	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	return journal.ReplaceFile(path, []byte(line+"\n"))
 }

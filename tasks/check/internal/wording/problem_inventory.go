@@ -3,7 +3,6 @@ package wording
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -19,13 +18,12 @@ func (w Writer) describeOutdatedID(p diagnose.OutdatedID) *Text {
 	}
 	t := say(fmt.Sprintf("Run %s %s, but the inventory still has the old cluster ID, %s.", p.RunID, event, w.ID),
 		fmt.Sprintf("Set id = %q in the inventory's cluster block, and remove lost hosts from its members.", p.NewID))
-	stamp, _, _ := strings.Cut(p.RunID, "-")
-	if began, err := time.Parse(engine.IDTime, stamp); err == nil {
+	if began := engine.TimeOfID(p.RunID); !began.IsZero() {
 		t.Cause += " The run began on " + began.Format("2006-01-02 at 15:04 UTC") + "."
 	}
 	if p.CanUpdate {
 		t.Cure += " Your version control may have that change already. Otherwise, this command writes the new ID and token:"
-		t.Commands = []string{w.updateCommand()}
+		t.Commands = []string{advice.Selection(w.Select).Command("init", "--update")}
 	}
 	return t
 }
@@ -55,14 +53,9 @@ func (w Writer) describeOnSpares(f *diagnose.Finding, p diagnose.MembersOnSpares
 	return t
 }
 
-// updateCommand adds the inventory and the cluster itself, because init takes them only with --update.
-func (w Writer) updateCommand() string {
-	return strings.TrimSpace(advice.Command("init", "--update") + " " + advice.Shell(w.Select...))
-}
-
 // listBothWays returns the command that updates the inventory, and then the runs that change the cluster instead.
 func (w Writer) listBothWays(runs ...string) []string {
-	return append([]string{"# If the cluster is right:", w.updateCommand(), "# Only if the inventory is right:"}, runs...)
+	return append([]string{"# If the cluster is right:", advice.Selection(w.Select).Command("init", "--update"), "# Only if the inventory is right:"}, runs...)
 }
 
 func (w Writer) describeSettings(p diagnose.SettingsDiffer) *Text {
