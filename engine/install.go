@@ -4,6 +4,7 @@ package engine
 type Install struct {
 	Version        string // for a cluster whose version nothing else shows
 	Source, SHA256 string // as for the task type etcd_program
+	Binary         string // the absolute path on the hosts
 }
 
 // Certificates is where the members' certificates come from. Its paths are on the operator's machine, and only one of
