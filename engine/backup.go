@@ -39,6 +39,10 @@ type S3 struct {
 	PathStyle *bool  // whether the bucket is in the path, and not in the host name; nil: as the storage needs it
 	CAFile    string // on this machine; "" means the system's authorities
 
+	// ServerSideEncryption is sent with each upload, as the header x-amz-server-side-encryption; "" sends none.
+	ServerSideEncryption string `json:",omitempty"`
+	KMSKeyID             string `json:",omitempty"` // "" means the storage's default key
+
 	// The variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN are used if neither
 	// a file nor a command is set; without them, the file ~/.aws/credentials.
 	CredentialsFile    string

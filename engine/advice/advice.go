@@ -66,8 +66,14 @@ func Selects(command string) bool {
 // Command returns a command of etcdplay for the selected cluster.
 func (s Selection) Command(words ...string) string { return s.addFlags(Command(words...)) }
 
+// endOfFlags splits a command before the word --, after which no word is a flag.
+var endOfFlags = lazyregexp.New(`(?s)^((?:'[^']*'|\\.|[^'\\])*?)( -- .*)$`)
+
 // addFlags adds the flags to a command that takes them, and does not choose otherwise.
 func (s Selection) addFlags(command string) string {
+	if parts := endOfFlags.FindStringSubmatch(command); parts != nil {
+		return s.addFlags(parts[1]) + parts[2]
+	}
 	words := strings.Fields(command)
 	if len(words) < 2 {
 		return command

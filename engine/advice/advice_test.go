@@ -23,6 +23,8 @@ func TestComplete(t *testing.T) {
 		Inline("plan", "x", "--cluster", "other"):                  "`etcdplay plan x --cluster other --inventory 'my `own` site.hcl'`",
 		Inline("check", "-i", "other.hcl"):                         "",
 		Inline("init", "--update"):                                 "`etcdplay init --update" + flags + "`",
+		Inline("keys", "ls", "--", "-a*"):                          "`etcdplay keys ls" + flags + " -- '-a*'`",
+		Inline("keys", "ls", "a -- b"):                             "`etcdplay keys ls 'a -- b'" + flags + "`",
 		Inline("init", "node1"):                                    "",
 		Inline("resume", "ID"):                                     "",
 		"etcdplay check takes addresses":                           "",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"strings"
 )
@@ -107,6 +108,9 @@ func GlancesTo(p string) []*Glance {
 // readLink returns the text of a link. The path is relative to the root, where a program of a sandbox
 // starts too.
 func readLink(ctx context.Context, r Reader, link string) (string, error) {
+	if IsLocalhost(r) {
+		return os.Readlink(link)
+	}
 	result, err := r.Query(ctx, Command{Argv: []string{"readlink", "." + link}, Unaffected: true})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("cannot read the symbolic link %s on %s: readlink exited with code %d", link, r.Name(), result.ExitCode)

@@ -66,7 +66,7 @@ func (s *stream) Read(b []byte) (int, error) {
 // receive waits for the next piece. The first one is requested alone, since most files have no more.
 func (s *stream) receive() {
 	for len(s.come) == 0 || s.next > 1 && len(s.come) < streamAhead {
-		c, n, isSlow := make(chan piece, 1), s.next, s.isSlow
+		c, n, isSlow := make(chan piece, 1), s.next, s.isSlow && !IsLocalhost(s.host)
 		go func() {
 			if isSlow && !s.noGzip.Load() {
 				if data, ok := s.readCompressed(n); ok {
@@ -114,6 +114,9 @@ func (s *stream) readCompressed(n int) (data []byte, ok bool) {
 }
 
 func (s *stream) read(n int) ([]byte, error) {
+	if IsLocalhost(s.host) {
+		return readLocalPiece(s.ctx, s.path, n)
+	}
 	res, err := s.askPiece(n, "exec "+printPiece)
 	if err != nil {
 		return nil, err

@@ -26,6 +26,8 @@ type distantHost struct {
 	sent  atomic.Int64
 }
 
+func (*distantHost) Name() string { return "distant" }
+
 func (h *distantHost) Query(_ context.Context, c conn.Command) (conn.Result, error) {
 	cmd := exec.Command(c.Argv[0], c.Argv[1:]...)
 	var stdout, stderr bytes.Buffer
