@@ -440,6 +440,10 @@ move() {
 # host has one of them.
 rename_to() {
 	if [ ! -d "$2" ] || [ -L "$2" ]; then
+		case $(stat -f -c %T .) in
+		ext2/ext3 | xfs | btrfs | tmpfs | overlayfs) ;;
+		*) link_or_lock "$@" ;;
+		esac
 		s=$(exec 2>&1 3<&- 6<&- && ulimit -n 4 && exec mv -nT -- "$2" "$1") && return
 		case $s in *'Too many open files') die xdev "$2 cannot be renamed to that directory" ;; esac
 		printf '%s\n' "$s" >&2
@@ -465,6 +469,23 @@ rename_to() {
 	fi
 	[ -e "$2" ] || [ -L "$2" ] || exit 122
 	exit 120
+}
+
+# link_or_lock TO FROM: is for file systems that may lack RENAME_NOREPLACE, such as NFS. There,
+# mv -n tests and then renames, and overwrites a file that appears in between. So this moves the
+# file with a hard link and exits. Without hard links, it locks the target directory for mv.
+link_or_lock() {
+	if ln -PT -- "$2" "$1" 2>/dev/null; then
+		exec 6<&- # NFS keeps an open file under a hidden name
+		rm -f -- "$2" || exit 122
+		sync . /proc/self/fd/7
+		exit
+	fi
+	if ! flock -w 30 7; then
+		echo "the target directory cannot be locked; lslocks shows whether another process has locked it" >&2
+		exit 120
+	fi
+	[ ! -e "$1" ] && [ ! -L "$1" ] || die exist "${1##*/}"
 }
 
 # one_place LINES: succeeds if all three lines, each a device and a mount, are the same.

@@ -134,7 +134,7 @@ func parseInfos(out []byte) ([]conn.Info, error) {
 	if !ok {
 		return nil, errors.New("the host's description of the files is incomplete")
 	}
-	mounts := mountPoints(string(out))
+	mounts := files.MountPoints(string(out))
 	for i := range infos {
 		infos[i].Mount = mounts[path.Join(folder, infos[i].Path)]
 	}
@@ -161,16 +161,4 @@ func parseInfo(f [infoFields]string) (conn.Info, error) {
 		info.Group = f[4]
 	}
 	return info, nil
-}
-
-// mountPoints parses /proc/self/mountinfo.
-func mountPoints(text string) map[string]bool {
-	points := make(map[string]bool)
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-	for line := range strings.Lines(text) {
-		if words := strings.Fields(line); len(words) > 4 {
-			points[unescape.Replace(words[4])] = true
-		}
-	}
-	return points
 }

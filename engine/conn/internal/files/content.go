@@ -157,3 +157,15 @@ func Mode(raw uint32) fs.FileMode {
 	}
 	return m
 }
+
+// MountPoints parses /proc/self/mountinfo.
+func MountPoints(text string) map[string]bool {
+	points := make(map[string]bool)
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+	for line := range strings.Lines(text) {
+		if words := strings.Fields(line); len(words) > 4 {
+			points[unescape.Replace(words[4])] = true
+		}
+	}
+	return points
+}

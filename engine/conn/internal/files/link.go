@@ -17,10 +17,19 @@ func (r *Root) Readlink(p string) (string, error) {
 		return "", err
 	}
 	defer unix.Close(fd)
+	target, err := readOpenLink(fd)
+	if err != nil {
+		return "", &fs.PathError{Op: "readlink", Path: p, Err: err}
+	}
+	return target, nil
+}
+
+// readOpenLink returns the target of a symbolic link that was opened with O_PATH.
+func readOpenLink(fd int) (string, error) {
 	buf := make([]byte, unix.PathMax)
 	n, err := unix.Readlinkat(fd, "", buf)
 	if err != nil {
-		return "", &fs.PathError{Op: "readlink", Path: p, Err: err}
+		return "", err
 	}
 	return string(buf[:n]), nil
 }

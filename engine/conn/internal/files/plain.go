@@ -331,7 +331,12 @@ func (*Plain) Rename(ctx context.Context, from, to string) error {
 	if from == "/" || to == "/" {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: unix.EBUSY}
 	}
-	if err := renameNew(from, to); err != nil {
+	dst, err := unix.Open(path.Dir(to), unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
+	}
+	defer unix.Close(dst)
+	if err := renameNew(ctx, entry{unix.AT_FDCWD, from}, entry{dst, path.Base(to)}); err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
 	}
 	return errors.Join(syncParent("rename", to), syncParent("rename", from))

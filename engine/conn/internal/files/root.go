@@ -19,7 +19,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -69,6 +68,9 @@ func (r *Root) open(op, p string, flags int) (int, error) {
 	}
 	for {
 		fd, err := unix.Openat2(r.fd, rel, &how)
+		if isMissingCall(err) { // before Linux 5.6
+			fd, err = openStepwise(r.fd, rel, flags)
+		}
 		// The kernel returns EAGAIN if a file was renamed while it resolved "..".
 		if errors.Is(err, unix.EINTR) || errors.Is(err, unix.EAGAIN) {
 			continue
@@ -115,7 +117,7 @@ func (r *Root) Stat(ctx context.Context, p string) (conn.Info, error) {
 		return conn.Info{}, err
 	}
 	defer unix.Close(fd)
-	info, err := statAt(fd, "", p, nameCache{})
+	info, err := newDescriber().describe(entry{fd, ""}, p)
 	if err != nil {
 		return conn.Info{}, err
 	}
@@ -140,12 +142,12 @@ func (r *Root) ReadDir(ctx context.Context, p string) ([]conn.Info, error) {
 	}
 	slices.Sort(entries)
 	infos := make([]conn.Info, 0, len(entries))
-	owners := nameCache{}
+	d := newDescriber()
 	for _, name := range entries {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		info, err := statAt(fd, name, path.Join(p, name), owners)
+		info, err := d.describe(entry{fd, name}, path.Join(p, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // it was removed after the directory was read
 		}
@@ -179,27 +181,4 @@ func (r *Root) FreeBytes(ctx context.Context, p string) (uint64, error) {
 		}
 		return st.Bavail * uint64(st.Bsize), nil
 	}
-}
-
-// statAt describes name in the directory dirfd, or dirfd itself if name is empty.
-func statAt(dirfd int, name, p string, owners nameCache) (conn.Info, error) {
-	flags := unix.AT_SYMLINK_NOFOLLOW
-	if name == "" {
-		flags |= unix.AT_EMPTY_PATH
-	}
-	var st unix.Statx_t
-	if err := unix.Statx(dirfd, name, flags, unix.STATX_BASIC_STATS, &st); err != nil {
-		return conn.Info{}, &fs.PathError{Op: "stat", Path: p, Err: err}
-	}
-	return conn.Info{
-		Path:   p,
-		Mode:   Mode(uint32(st.Mode)),
-		Size:   int64(st.Size),
-		Owner:  owners.lookUp("u", st.Uid, userName),
-		Group:  owners.lookUp("g", st.Gid, groupName),
-		Device: unix.Mkdev(st.Dev_major, st.Dev_minor),
-		Inode:  st.Ino,
-		MTime:  time.Unix(st.Mtime.Sec, int64(st.Mtime.Nsec)),
-		Mount:  st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0,
-	}, nil
 }

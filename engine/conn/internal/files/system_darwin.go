@@ -19,5 +19,7 @@ func Open(dir string) (*Root, error) {
 	return &Root{}, nil
 }
 
-// renameNew renames from to to unless to exists.
-func renameNew(from, to string) error { return unix.RenamexNp(from, to, unix.RENAME_EXCL) }
+// renameExclusive renames from to to unless to exists, in one system call.
+func renameExclusive(from, to entry) error {
+	return unix.RenameatxNp(from.dirfd, from.name, to.dirfd, to.name, unix.RENAME_EXCL)
+}

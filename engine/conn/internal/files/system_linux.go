@@ -2,7 +2,7 @@ package files
 
 import "golang.org/x/sys/unix"
 
-// renameNew renames from to to unless to exists.
-func renameNew(from, to string) error {
-	return unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
+// renameExclusive renames from to to unless to exists, in one system call.
+func renameExclusive(from, to entry) error {
+	return unix.Renameat2(from.dirfd, from.name, to.dirfd, to.name, unix.RENAME_NOREPLACE)
 }

@@ -139,7 +139,7 @@ func (r *Root) Rename(ctx context.Context, from, to string) error {
 		return err
 	}
 	defer unix.Close(dst)
-	if err := unix.Renameat2(src, path.Base(from), dst, path.Base(to), unix.RENAME_NOREPLACE); err != nil {
+	if err := renameNew(ctx, entry{src, path.Base(from)}, entry{dst, path.Base(to)}); err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
 	}
 	return errors.Join(syncDir("rename", to, dst), syncDir("rename", from, src))
