@@ -382,6 +382,38 @@ func TestEpoch(t *testing.T) {
 	}
 }
 
+// TestEpochWithoutDisk takes over a host that cannot store its epoch.
+func TestEpochWithoutDisk(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		skipNotRoot(t)
+	}
+	s := startServer(t) // with its own /run/etcdplay and /var/lib/etcdplay
+	old, next := open(t, s.config()), open(t, s.config())
+	for i, script := range []string{
+		"mount -o remount,ro /var/lib/etcdplay",
+		"mount -o remount,rw,size=64k /var/lib/etcdplay && ! cat /dev/zero >/var/lib/etcdplay/fill",
+		"rm /var/lib/etcdplay/fill",
+		"grep -x 4 /var/lib/etcdplay/epoch",
+		"true",
+	} {
+		epoch, err := next.Fence(t.Context())
+		if err != nil || epoch != uint64(i+1) {
+			t.Fatalf("got epoch %d, %v; want %d", epoch, err, i+1)
+		}
+		_, err = old.Run(t.Context(), conn.Command{Argv: []string{"true"}})
+		if i > 0 && !errors.Is(err, conn.ErrFenced) {
+			t.Errorf("a change by the old engine in epoch %d: got %v, want it refused", epoch, err)
+		}
+		done := filepath.Join(t.TempDir(), "done")
+		result, err := next.Run(t.Context(), conn.Command{Argv: []string{"sh", "-c", script + ` && touch "$0"`, done}})
+		if !exists(done) {
+			t.Fatalf("%s: got %+v, %v", script, result, err)
+		}
+		old, next = next, old
+	}
+}
+
 // TestDiskFull fills the host's disk.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()

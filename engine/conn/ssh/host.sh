@@ -131,10 +131,9 @@ op() {
 	myself
 	claim "$s" || { [ $? = 1 ] && return 78; return 120; }
 	exec 9>>"$R/lock"
-	c=0
 	if ! flock -w "$wait" 9; then
 		r=busy
-	elif [ -e "$E/epoch" ] && ! read -r c <"$E/epoch" || [ "$epoch" != 0 ] && [ "$c" != "$epoch" ]; then
+	elif ! unfenced "$epoch"; then
 		r=fenced
 	else
 		# Drop the message that the shell prints when a program was killed.
@@ -256,25 +255,45 @@ turn() {
 	room
 	exec 9>>"$R/lock"
 	flock -w "$2" 9 || exit 76
-	c=0
-	[ ! -e "$E/epoch" ] || read -r c <"$E/epoch" || exit 77
-	[ "$1" = 0 ] || [ "$c" = "$1" ] || exit 77
+	unfenced "$1" || exit 77
 	printf '\n%s held\n' "$K"
 	printf '\n%s held\n' "$K" >&2
 	timeout --foreground 20 head -c 1 <&3 >/dev/null
 }
 
+# epochs: sets $c to the epoch. That is the number on disk, plus $unsaved, which counts
+# the increments that a full or read-only disk has refused. Fails if a file is damaged.
+epochs() {
+	c=0 unsaved=0
+	[ ! -e "$E/epoch" ] || read -r c <"$E/epoch" || return
+	[ ! -s "$R/unsaved" ] || read -r unsaved <"$R/unsaved" || return
+	case $c in '' | *[!0-9]*) return 1 ;; esac
+	c=$((c + unsaved))
+}
+
+# unfenced EPOCH: succeeds if EPOCH is 0 or the present one.
+unfenced() { [ "$1" = 0 ] || { epochs && [ "$c" = "$1" ]; }; }
+
+# store FILE LINE: replaces a file in the working directory, or leaves it as it is.
+store() {
+	printf '%s\n' "$2" >".$1" && sync ".$1" && mv -T -- ".$1" "$1" && return
+	rm -f -- ".$1"
+	return 120
+}
+
 # fence WAIT: takes over the host: increments the epoch and prints it.
 fence() {
 	room
-	[ -d "$E" ] || mkdir -p -- "$E" || exit 120
 	exec 9>>"$R/lock"
 	flock -w "$1" 9 || exit 76
-	c=0
-	[ ! -e "$E/epoch" ] || read -r c <"$E/epoch"
-	case $c in '' | *[!0-9]*) die damaged "$E/epoch" ;; esac
-	printf '%s\n' "$((c + 1))" >"$E/epoch.new" && sync "$E/epoch.new" &&
-		mv -T -- "$E/epoch.new" "$E/epoch" && sync "$E" || exit 120
+	epochs || die damaged "$E/epoch"
+	if { [ -d "$E" ] || mkdir -p -- "$E"; } && cd "$E" && store epoch "$((c + 1))"; then
+		[ "$unsaved" = 0 ] || rm -f -- "$R/unsaved" || exit 120
+		sync . || exit 120
+	else
+		enter "$R"
+		store unsaved "$((unsaved + 1))" || exit 120
+	fi
 	printf '%s\n' "$((c + 1))"
 }
 
@@ -322,9 +341,8 @@ notes() {
 	while [ $# -gt 1 ]; do
 		if [ -z "$2" ]; then
 			rm -f -- "$1" || r=120
-		elif ! { printf '%s\n' "$2" >".$1" && sync ".$1" && mv -T -- ".$1" "$1"; }; then
-			rm -f -- ".$1"
-			r=120
+		else
+			store "$1" "$2" || r=120
 		fi
 		shift 2
 	done
