@@ -92,7 +92,7 @@ type RunOptions struct {
 	PlanHash  string
 	Approvals []Approval
 	// TakesOver has the IDs of unfinished runs whose job this run finishes or undoes. The hosts record that at its first
-	// change, and those runs can then no longer be resumed.
+	// change, or else at its successful end. Those runs can then no longer be resumed.
 	TakesOver []string
 	// Scrub, if not nil, is applied to every text and event besides the values
 	// that the engine itself finds to be sensitive.

@@ -22,6 +22,7 @@ type notedHost struct {
 	mu     sync.Mutex
 	notes  map[string]string
 	isFull bool
+	err    error       // of each request for notes
 	isBusy func() bool // nil if no command runs
 }
 
@@ -34,6 +35,9 @@ func (h *notedHost) SwapLease(_ context.Context, _, claim string) (conn.Lease, e
 func (h *notedHost) ExchangeNotes(_ context.Context, changes map[string]string) ([]string, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.err != nil {
+		return nil, h.err
+	}
 	if h.isFull && len(changes) > 0 {
 		return nil, syscall.ENOSPC
 	}

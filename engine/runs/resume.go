@@ -66,7 +66,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if end := m.past.End; end != nil && (operation != "resume" || len(m.past.Pairs.ListLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
-	if err := m.learnTakeover(r, m.listNotes(), operation == "abort"); err != nil {
+	if err := m.checkNotes(ctx, r, operation == "abort"); err != nil {
 		return nil, release, over(err)
 	}
 	if err := m.checkAssumedDone(); err != nil {

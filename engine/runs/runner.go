@@ -274,6 +274,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 		err = r.sameMembers(ctx)
 	}
 	if err == nil {
+		r.takeOverWithoutChange(ctx)
 		r.endNote(ctx, string(RunOK)) // before the lock is released, or the run would look abandoned
 		// Nothing is changed from now on, so others may work on the cluster while this run is recorded
 		// as ended.

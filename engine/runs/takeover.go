@@ -22,7 +22,7 @@ import (
 // A run takes over the runs that RunOptions.TakesOver names. It also takes over an unfinished run of another state
 // directory in three cases, because that run's resume or abort would undo its work:
 //
-//   - Its variable "run" has the ID of that run, as in undo-restore.
+//   - Its variable "run" or "left_by" has the ID of that run, as in undo-restore and start-member.
 //   - It does the same job: the same playbook, with the same given values.
 //   - It changes a unit that the other run has masked.
 //
@@ -51,21 +51,51 @@ func (x *taskRun) listTakeovers(ctx context.Context, look engine.Look) ([]string
 			}
 		}
 	}
+	return keepResumable(ids, notes), nil
+}
+
+// keepResumable leaves out the runs that the notes show as closed or taken over.
+func keepResumable(ids []string, notes []Note) []string {
 	return lists.Filter(lists.Union(ids), func(id string) bool {
 		n, _ := findNote(notes, id)
 		return n.TakenOverBy == nil && !lease.IsClosed(n)
-	}), nil
+	})
 }
 
-// isForeign reports whether the state directory lacks a run.
+// takeOverWithoutChange is for a run that has succeeded and found nothing to change. If the other run was killed after
+// its last change and its machine is lost, nothing else can end its note.
+func (r *runner) takeOverWithoutChange(ctx context.Context) {
+	if len(r.past.Head.TakesOver) == 0 {
+		return
+	}
+	ids := keepResumable(r.past.Head.TakesOver, r.listNotes())
+	if len(ids) == 0 {
+		return
+	}
+	if busy := lease.ListBusy(ctx, r.env.Lease); len(busy) > 0 {
+		r.warn(engine.Diagnostic{
+			Severity: engine.Warning, Summary: "No run was taken over",
+			Detail: "Run the playbook again later, because " + describeBusy(busy) + ".",
+		})
+		return
+	}
+	r.leaveNote(ctx, ids)
+}
+
+func describeBusy(hosts []string) string {
+	return "a command of an earlier run is still running on " + prose.List(hosts)
+}
+
+// isForeign reports whether the state directory lacks a run, or has only an outdated run journal of it.
 func (r *runner) isForeign(runID string) bool {
-	_, err := os.Lstat(filepath.Join(filepath.Dir(r.dir), runID))
-	return err != nil
+	dir := filepath.Join(filepath.Dir(r.dir), runID)
+	_, err := os.Lstat(dir)
+	return err != nil || history.ReadTakeover(dir) != nil
 }
 
-// listRunsInVariable returns the foreign runs that the variable "run" names. They need no note.
+// listRunsInVariable returns the foreign runs that the variable "run" or "left_by" names. They need no note.
 func (r *runner) listRunsInVariable() []string {
-	in := lists.Find(r.program.Inputs, func(in engine.Input) bool { return in.Name == "run" })
+	in := lists.Find(r.program.Inputs, func(in engine.Input) bool { return in.Name == "run" || in.Name == "left_by" })
 	if in == nil || in.Value.ContainsMarked() {
 		return nil
 	}
@@ -105,7 +135,7 @@ func (x *taskRun) awaitCommands(ctx context.Context, takesOver []string) (isOutd
 			x.hasAwaitedCommands = ctx.Err() == nil
 			return true, ctx.Err()
 		}
-		what := "a command of an earlier run is still running on " + prose.List(busy)
+		what := describeBusy(busy)
 		if isFirst {
 			x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = what + "; waiting until it ends" }))
 		}
@@ -137,7 +167,7 @@ func (r *runner) learnTakeover(record *Record, notes []Note, closes bool) error 
 	if r.past.Head.Apart {
 		return nil
 	}
-	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, id))
+	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, id), findLaterCopy(record.Dir, notes))
 	r.past.TakenOverBy = by
 	history.RememberTakeover(record.Dir, by)
 	if by == nil || closes || r.past.End != nil { // of a closed run, resume only runs hooks
@@ -147,12 +177,52 @@ func (r *runner) learnTakeover(record *Record, notes []Note, closes bool) error 
 		id, by, advice.Inline("abort", id))
 }
 
+// checkNotes decides under the run lock whether a run may be resumed or, with closes, aborted.
+func (r *runner) checkNotes(ctx context.Context, record *Record, closes bool) error {
+	if err := r.learnTakeover(record, r.listNotes(), closes); err != nil {
+		return err
+	}
+	runsOnlyHooks := r.past.End != nil || r.past.TakenOverBy != nil
+	unread := r.notes.book.WhyUnread()
+	switch {
+	case runsOnlyHooks, r.past.Head.Apart:
+		return nil
+	case unread != nil && ctx.Err() != nil:
+		return ErrInterrupted
+	case unread != nil:
+		return outcome.Errorf(ErrDrift, "cannot tell whether run %s was taken over, because the run notes cannot be read on any host: %v. "+
+			"Nothing was changed. Fix that error on one host, and try again", record.Identity.ID, unread)
+	case closes:
+		return nil
+	}
+	return r.checkTakeovers(r.past.Head.TakesOver)
+}
+
+// findLaterCopy returns a takeover if the hosts know of a later process of the open run in dir than its run journal does.
+// A process records itself before it writes a note, so the run journal must be read after the notes.
+func findLaterCopy(dir string, notes []Note) *Takeover {
+	n, _ := findNote(notes, filepath.Base(dir))
+	if n.Process < 2 {
+		return nil
+	}
+	record, err := history.ReadBriefly(filepath.Dir(filepath.Dir(dir)), n.RunID)
+	if err != nil {
+		return nil
+	}
+	isClosed := record.State == RunOK || record.State == RunAborted
+	if isClosed || record.Mirrored || len(record.Processes) >= n.Process { // fleet workers pass a mirrored journal on
+		return nil
+	}
+	return &Takeover{RunID: n.RunID, User: n.User, Machine: n.Machine, Playbook: n.Playbook, IsCopy: true}
+}
+
 // rememberTakeovers marks those runs of the state directory that were taken over.
 func rememberTakeovers(stateDir string, notes []Note) {
 	if stateDir == "" {
 		return
 	}
 	for _, n := range notes {
-		history.RememberTakeover(Folder(stateDir, n.RunID), n.TakenOverBy)
+		dir := Folder(stateDir, n.RunID)
+		history.RememberTakeover(dir, cmp.Or(n.TakenOverBy, findLaterCopy(dir, notes)))
 	}
 }

@@ -3,7 +3,9 @@ package runs
 import (
 	"context"
 	"errors"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
@@ -44,7 +46,21 @@ func TestTakeover(t *testing.T) {
 		"no change": {func(m team, p *engine.Program) Outcome {
 			p.Phases[0].Tasks = nil
 			return m.takeOver(p)
+		}, true},
+		"no change, while a command runs": {func(m team, p *engine.Program) Outcome {
+			p.Phases[0].Tasks = nil
+			m.hosts["b"].isBusy = func() bool { return true }
+			return m.takeOver(p)
 		}, false},
+		"variable left_by": {withValue("start", "left_by"), true},
+		"a copy of the run was resumed": {func(m team, _ *engine.Program) Outcome {
+			m.copyRun()
+			return m.bob.resume(m.bob.job("job"))
+		}, true},
+		"a copy of the run was aborted": {func(m team, _ *engine.Program) Outcome {
+			m.copyRun()
+			return m.bob.abortLast(m.bob.job("job"))
+		}, true},
 		"run without a note": {func(m team, p *engine.Program) Outcome {
 			clear(m.hosts["a"].notes)
 			clear(m.hosts["b"].notes)
@@ -126,4 +142,57 @@ func TestTakeoverLeavesHooks(t *testing.T) {
 	b.site.add("log", "start a")
 	wantCode(t, b.resume(p), ExitOK)
 	want(t, "steps", b.log(), "silence, drain a, stop a, unsilence aborted, start a, enable a")
+}
+
+// copyRun gives Bob a copy of Ada's run directory.
+func (m team) copyRun() {
+	if out, err := exec.Command("cp", "-a", m.ada.state+"/.", m.bob.state).CombinedOutput(); err != nil {
+		m.bob.t.Fatalf("%v: %s", err, out)
+	}
+	m.bob.site.add("one", "v-one")
+}
+
+func TestTakeoverOfCopiedRun(t *testing.T) {
+	m := newTeam(t)
+	withoutRescue := func(b *bench) *engine.Program {
+		p := b.job("job")
+		p.Phases[0].Rescue = nil
+		return p
+	}
+	m.ada.leaveOpen(withoutRescue(m.ada))
+	m.copyRun()
+	m.bob.failStep("two")
+	wantCode(t, m.bob.resume(withoutRescue(m.bob)), ExitFailed)
+	wantCode(t, m.ada.abortLast(withoutRescue(m.ada)), ExitOK)
+	want(t, "notes after the abort of the old copy", m.notes(), "bob unfinished")
+	m.ada.env.Identity.ID = "20261122T095700Z-0003"
+	wantCode(t, Run(t.Context(), withoutRescue(m.ada), m.ada.env, nil, RunOptions{StateDir: m.ada.state}), ExitOK)
+	want(t, "notes", m.notes(), "ada ok; bob taken over by ada")
+}
+
+func TestTakeoverResumedTooLate(t *testing.T) {
+	m := newTeam(t)
+	job, repair := m.ada.job("job"), m.bob.job("repair")
+	m.ada.leaveOpen(job)
+	repair.Phases[0].Rescue = nil
+	repair.Phases[0].Tasks[0].On = onHost("a")
+	m.bob.site.down["a"] = true
+	m.takeOver(repair)
+	m.bob.site.down["a"] = false
+	wantCode(t, m.ada.resume(job), ExitOK)
+	wantCode(t, m.bob.resume(repair), ExitRefused)
+	want(t, "effects", m.bob.effects("one"), "one=0")
+	wantCode(t, m.bob.abortLast(repair), ExitOK)
+}
+
+func TestTakeoverUnreadable(t *testing.T) {
+	m := newTeam(t)
+	p := m.ada.job("job")
+	m.ada.leaveOpen(p)
+	m.hosts["a"].err, m.hosts["b"].err = syscall.EIO, syscall.EACCES
+	wantCode(t, m.ada.resume(p), ExitRefused)
+	wantCode(t, m.ada.abortLast(p), ExitRefused)
+	wantCode(t, m.bob.run(m.bob.job("repair")), ExitOK)
+	m.hosts["b"].err = nil
+	wantCode(t, m.ada.resume(p), ExitOK)
 }

@@ -22,12 +22,17 @@ type Takeover struct {
 	Machine  string    `json:"machine,omitempty"`
 	Playbook string    `json:"playbook,omitempty"`
 	At       time.Time `json:"at,omitzero"`
+	// IsCopy says that RunID is the same run, which was resumed or aborted from a copy of its directory.
+	IsCopy bool `json:"is_copy,omitempty"`
 }
 
 // String returns the rest of a sentence whose subject is the run that was taken over.
 func (t Takeover) String() string {
 	if t.RunID == "" {
 		return "may have been taken over by a run that is no longer recorded"
+	}
+	if t.IsCopy {
+		return "was continued from another copy of its run journal by " + t.User + prose.OnHost(t.Machine)
 	}
 	return "was taken over by run " + t.RunID + " (" + t.Playbook + ") of " + t.User + prose.OnHost(t.Machine)
 }

@@ -102,7 +102,7 @@ func listAddresses(c engine.Cluster) (addresses []string) {
 }
 
 // belongsTo reports whether the file is about c. Two inventories may name one cluster differently, or give one name
-// to two clusters on the same hosts, which then have different ports.
+// to two clusters on the same hosts, which then have different ports or cluster IDs.
 func (f noteFile) belongsTo(c engine.Cluster) bool {
 	ours := listAddresses(c)
 	if overlaps(f.Addresses, ours) {
@@ -111,7 +111,8 @@ func (f noteFile) belongsTo(c engine.Cluster) bool {
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	lacksAddresses := len(ours) == 0 || len(f.Addresses) == 0
 	maySharePort := lacksAddresses || overlaps(lists.Map(f.Addresses, port), lists.Map(ours, port))
-	return f.Cluster == cleanText(c.Name) && maySharePort
+	hasOtherID := c.ID != "" && f.ClusterID != "" && c.ID != f.ClusterID
+	return f.Cluster == cleanText(c.Name) && maySharePort && !hasOtherID
 }
 
 func overlaps(a, b []string) bool {

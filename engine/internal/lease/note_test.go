@@ -83,3 +83,17 @@ func TestNotesAreBounded(t *testing.T) {
 		t.Errorf("got note %d as unfinished, want only the oldest", first)
 	}
 }
+
+func TestNotesOfNamesake(t *testing.T) {
+	f := newNoteFile(prod, Note{RunID: nthRun(1), ClusterID: "a1"})
+	for cluster, want := range map[string]bool{
+		"a1 http://moved:2379": true,
+		"b2 http://a:2379":     true, // after a restore
+		"b2 http://other:2379": false,
+	} {
+		words := strings.Fields(cluster)
+		if got := f.belongsTo(engine.Cluster{Name: "prod", ID: words[0], Endpoints: words[1:]}); got != want {
+			t.Errorf("%s: got %t, want %t", cluster, got, want)
+		}
+	}
+}

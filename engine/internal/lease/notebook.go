@@ -2,9 +2,11 @@ package lease
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -25,6 +27,7 @@ type Notebook struct {
 	cluster engine.Cluster
 	seen    map[string]noteFiles // by host
 	failed  []string             // the hosts on which the last request has failed
+	unread  error                // see WhyUnread
 }
 
 // ReadNotes returns the merged notes of the members' hosts, newest first, in one round trip. It needs no run lock and
@@ -47,8 +50,22 @@ func OpenNotebook(ctx context.Context, l *Lease, c engine.Cluster) *Notebook {
 		return nil
 	}
 	b := &Notebook{lease: l, cluster: c, seen: map[string]noteFiles{}}
-	b.exchange(ctx, present, nil, lateAnswer)
+	errs := b.exchange(ctx, present, nil, lateAnswer)
+	isAnswer := func(err error) bool { // a host that cannot have notes hides none
+		return err == nil || errors.Is(err, conn.ErrUnsupported) || errors.Is(err, syscall.ENOTDIR)
+	}
+	if !slices.ContainsFunc(errs, isAnswer) {
+		b.unread = errs[0]
+	}
 	return b
+}
+
+// WhyUnread returns the error of the first host if OpenNotebook could read the notes on no host. b may be nil.
+func (b *Notebook) WhyUnread() error {
+	if b == nil {
+		return nil
+	}
+	return b.unread
 }
 
 // List returns one note for each run, newest first. b may be nil.

@@ -30,15 +30,22 @@ func (g *Reading) readNotes(ctx context.Context) {
 }
 
 // refreshNotes reads the notes again if a run seems to be left, since it may have ended during the wait for its run lock.
+// It also does so for the mask of an unknown run, since the first reading does not wait for a slow login.
 func (g *Reading) refreshNotes(ctx context.Context, working *runs.Holder) {
-	if working == nil && slices.ContainsFunc(g.notes, runs.Note.IsUnfinished) {
+	hasUnknownMask := slices.ContainsFunc(g.Facts.Hosts, func(h *facts.Host) bool {
+		hasNote := slices.ContainsFunc(g.notes, func(n runs.Note) bool { return n.RunID == h.HeldBy })
+		return h.HeldBy != "" && !hasNote && g.Facts.FindRun(h.HeldBy) == nil
+	})
+	mayBeLeft := hasUnknownMask || slices.ContainsFunc(g.notes, runs.Note.IsUnfinished)
+	if working == nil && mayBeLeft && g.options.ReadNotes != nil {
 		g.readNotes(ctx)
 	}
 }
 
+// hasJournal reports whether this machine has the current run journal of a run.
 func (g *Reading) hasJournal(run string) bool {
-	_, err := runs.OpenRun(g.look.StateDir, run)
-	return err == nil
+	r, err := runs.OpenRun(g.look.StateDir, run)
+	return err == nil && r.TakenOverBy == nil
 }
 
 // addNotes completes the runs of this machine with those that only the hosts know.

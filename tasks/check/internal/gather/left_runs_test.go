@@ -1,6 +1,7 @@
 package gather
 
 import (
+	"context"
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -28,6 +29,17 @@ func TestAddNotes(t *testing.T) {
 		}
 		if len(f.Runs) != 1 || f.Runs[0].Open || f.Runs[0].Going != c.isGoing {
 			t.Errorf("%s: got %+v, want one run that is not open, with Going = %v", name, f.Runs, c.isGoing)
+		}
+	}
+}
+
+func TestNotesAfterSlowLogin(t *testing.T) {
+	for masker, want := range map[string]int{"": 0, "own": 0, "unknown": 1} {
+		g := Reading{Facts: facts.Facts{Runs: []facts.Run{{ID: "own"}}, Hosts: []*facts.Host{{HeldBy: masker}}}}
+		g.options.ReadNotes = func(context.Context) []runs.Note { return []runs.Note{{RunID: masker}} }
+		g.refreshNotes(t.Context(), nil)
+		if len(g.notes) != want {
+			t.Errorf("with the mask of run %q: got %d notes, want %d", masker, len(g.notes), want)
 		}
 	}
 }

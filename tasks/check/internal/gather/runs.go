@@ -59,6 +59,9 @@ func readRuns(l engine.Look, hosts []*facts.Host, working *runs.Holder, recent *
 		if err != nil || r.Apart || r.Cluster != l.Cluster.Name || isListed {
 			continue
 		}
+		if r.TakenOverBy != nil && r.TakenOverBy.IsCopy { // only its note is current
+			continue
+		}
 		found = append(found, facts.Run{
 			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
 			Open:    slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
