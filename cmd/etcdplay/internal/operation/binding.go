@@ -168,7 +168,8 @@ func (src *Source) takeRecorded(s *site.Site) error {
 	_, missing := os.Stat(inv.Dir)
 	if isElsewhere := src.job != nil || r.Mirrored && missing != nil; !isElsewhere {
 		if err := s.Enter(inv.Dir); err != nil {
-			return engine.Tag(fmt.Errorf("cannot change to the directory in which the run was started, %s: %w", inv.Dir, err), runs.ErrInput)
+			return engine.Tag(fmt.Errorf("cannot change to the directory in which the run was started, %s: %w. "+
+				"If its files are now in another directory, create the old path as a symbolic link to that directory", inv.Dir, err), runs.ErrInput)
 		}
 	}
 	src.id, src.Playbook, src.skipsHooks = r.Identity, inv.Playbook, src.skipsHooks || inv.SkipHooks

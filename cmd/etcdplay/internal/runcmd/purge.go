@@ -2,6 +2,7 @@ package runcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
@@ -84,6 +86,10 @@ func (f purgeFlags) confirm(ctx context.Context, ui *console.Console) (bool, err
 
 func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
 	r, err := ui.Site.OpenRun(args...)
+	if errors.Is(err, runs.ErrInput) {
+		return fmt.Errorf("%w. If the run was started on another machine, look beside the data directories for names with its ID, and remove them with %s",
+			err, advice.Run("purge", "old=HOST:PATH"))
+	}
 	if err != nil {
 		return err
 	}
