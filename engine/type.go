@@ -96,13 +96,19 @@ const (
 // A plan recognizes a playbook's job by these purposes too, and refuses it where another tool has its own way for that job.
 const (
 	RecoversCluster      Purpose = "recovers a cluster" // from the data of a surviving member
-	RestoresData         Purpose = "restores data"
+	RestoresData         Purpose = "restores data"      // with the argument run, it undoes that restore
 	ChecksUpgrade        Purpose = "checks an upgrade"
 	DowngradesCluster    Purpose = "downgrades a cluster"
 	ChangesTrust         Purpose = "changes trusted CAs"
 	SwitchesCertificates Purpose = "switches certificates"
 	SwitchesAuth         Purpose = "switches authentication" // as the argument enabled says
 	WritesDropin         Purpose = "writes a drop-in"
+)
+
+// The note of a run also needs these purposes, to say whether the old settings of a host would still fit.
+const (
+	UpdatesMember Purpose = "updates a member" // in the member list
+	RelocatesData Purpose = "relocates data"   // to the directory that the member uses from then on
 )
 
 // Usual is how long a task takes that reads or changes something. A plan shows it until earlier runs give

@@ -44,6 +44,8 @@ type runNotes struct {
 	book  *lease.Notebook // nil without a run lock on the hosts
 	own   *Note           // as this process has written it; nil before that
 	taken []string        // the runs whose takeover this process has written
+
+	intent *lease.Intent // nil without a plan
 }
 
 // openNotes begins to read the notes. The run has the lock, so no other run can take it over afterwards.
@@ -185,7 +187,7 @@ func (r *runner) describeJob() Note {
 	p := r.program
 	n := Note{
 		RunID: r.env.Identity.ID, Playbook: p.Name, Started: r.began.UTC(), Job: digestJob(p), HostVars: map[string][]string{},
-		ClusterID: cmp.Or(r.past.Began, r.world.Cluster.ID), HasHooks: len(p.Hooks) > 0,
+		ClusterID: cmp.Or(r.past.Began, r.world.Cluster.ID), HasHooks: len(p.Hooks) > 0, Intent: r.notes.intent,
 		HasSiteSteps: len(p.Changes) > 0 || strings.HasSuffix(r.past.Head.Invocation.Playbook, ".hcl"),
 	}
 	for _, in := range p.Inputs {

@@ -39,6 +39,7 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 		r.past.Head.Losses = plan.Losses
 		r.past.Head.RemovesAsFailed = listRemovedAsFailed(plan)
 		r.silentHosts = listSilentHosts(plan)
+		r.notes.intent = describeIntent(p.Cluster, plan.Entries)
 		r.planned = map[string]*Entry{}
 		for i := range plan.Entries {
 			r.planned[plan.Entries[i].Address] = &plan.Entries[i]

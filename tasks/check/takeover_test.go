@@ -11,7 +11,7 @@ import (
 
 // leave adds the left run r1, which has masked these hosts.
 func (f *fixture) leave(playbook string, masked ...int) *facts.LeftRun {
-	f.Runs = []facts.Run{{ID: "r1", Playbook: playbook}}
+	f.Runs = []facts.Run{{ID: "r1", Playbook: playbook, Intent: facts.GuessIntent(playbook, []string{"c"})}}
 	f.LeftRuns = []facts.LeftRun{{ID: "r1", Playbook: playbook, User: "ada", Machine: "laptop", Hosts: []string{"c"}}}
 	for _, i := range masked {
 		f.Hosts[i].HeldBy = "r1"
@@ -60,6 +60,11 @@ func TestTakeover(t *testing.T) {
 		{"removed on purpose", func(f *fixture) { f.removeLast(); f.leave("remove-member", 2) }, ""},
 		{"masked for a removal", func(f *fixture) { f.fail(2); f.leave("remove-member", 2) }, ""},
 		{"masked by a site's playbook", func(f *fixture) { f.fail(2); f.leave("retire", 2) }, ""},
+		{"masked by a site's playbook that starts it again", func(f *fixture) {
+			f.fail(2)
+			f.leave("swap-disk", 2)
+			f.Runs[0].Intent.Starts = []string{"c"}
+		}, "start-member hosts=c left_by=r1" + takes},
 		{"stopped on purpose", func(f *fixture) { f.fail(2); f.leave("stop-member") }, ""},
 		{"left out of a restore", func(f *fixture) { f.removeLast(); f.leave("restore-v3", 2).NewMembers = []string{"a", "b"} }, ""},
 		{"stopped for a restore", func(f *fixture) { f.cutPower(); f.leave("restore-v3", 0, 1, 2) }, "start-member hosts=a,b,c left_by=r1" + takes},

@@ -20,6 +20,7 @@ import (
 func memberUpdateType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[updateArgs, access.Listing, memberlist.UpdateResults]{
 		Name:      "etcd_member_update",
+		Purpose:   engine.UpdatesMember,
 		Doc:       "Changes the peer URLs of a member in the member list. The URLs at which it listens do not change.",
 		Effect:    engine.Change,
 		Where:     engine.Controller,

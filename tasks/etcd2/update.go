@@ -14,7 +14,7 @@ import (
 
 func memberUpdateType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[updateArgs, listing, updateResults]{
-		Name: "etcd2_member_update",
+		Name: "etcd2_member_update", Purpose: engine.UpdatesMember,
 		Doc: "Changes the peer URLs of a member in the member list, over the v2 API. The URLs at which it listens do not change. " +
 			"After a forced new cluster, the member may be listed with http://localhost:2380, where joining members cannot reach it.",
 		Effect:   engine.Change,

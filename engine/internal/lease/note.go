@@ -43,6 +43,8 @@ type Note struct {
 	HasHooks     bool `json:"has_hooks,omitempty"`      // so after tasks may be open
 	HasSiteSteps bool `json:"has_site_steps,omitempty"` // its playbook is a file, or was changed by a site playbook
 
+	Intent *Intent `json:"intent,omitempty"` // nil if the process that first wrote the note had no plan
+
 	// End is "ok", "aborted", "rolled back", or "undone" for a run that can be resumed but has left no change. It is
 	// "" if no host knows of an end.
 	End string `json:"end,omitempty"`
@@ -160,6 +162,9 @@ func (f noteFile) clean() noteFile {
 	}
 	for _, list := range []*[]string{&f.Addresses, &f.Voters, &f.Members, &f.TrueVars, &f.Missed} {
 		*list = cleanList(*list)
+	}
+	if f.Intent != nil {
+		f.Intent = f.Intent.clean()
 	}
 	f.ClusterID = clusterID.FindString(f.ClusterID)
 	vars := map[string][]string{}

@@ -36,7 +36,7 @@ func checkTools(ctx context.Context, r conn.Reader) error {
 // Move moves the data of a stopped member to another data directory.
 func Move() *engine.Type {
 	return engine.Define(engine.Spec[moveArgs, moveState, moveResults]{
-		Name: "etcd_data_move",
+		Name: "etcd_data_move", Purpose: engine.RelocatesData,
 		Doc: "Moves the data of a stopped member to another data directory, also on another file system. It copies the subdirectory member, " +
 			"syncs the copy, and compares content, owners and modes. Then it renames the original to member.moved-RUN, and puts a file named member in its place, " +
 			"so that etcd cannot start there. To undo a move, also an interrupted one, run the task with from and to exchanged. " +

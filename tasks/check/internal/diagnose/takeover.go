@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -21,16 +20,8 @@ type (
 	}
 )
 
-var (
-	// maskingForNow are the playbooks whose masks are not meant to stay. Any other, also a site's own, may retire a member.
-	maskingForNow = []string{
-		"replace-member", "join-member", "join-member-v2", "scale", "move-data", "move-data-member", "change-address",
-		"restore-v3", "recover-quorum-v3", "undo-restore", "force-new-cluster-v2",
-	}
-	// changingOnlyFiles are the playbooks whose change on a host is undone with its old files. Others also change the
-	// member list or move data.
-	changingOnlyFiles = []string{"configure", "configure-member", "upgrade", "upgrade-release", "upgrade-member", "downgrade"}
-)
+// intentOf returns what a left run was going to do.
+func (j *judge) intentOf(run *facts.LeftRun) facts.Intent { return j.FindRun(run.ID).Intent }
 
 // isMaskLeft reports whether only a note shows that the run which has masked the host no longer works on it.
 func (j *judge) isMaskLeft(h *facts.Host) bool {
@@ -60,10 +51,10 @@ func (r *Remedy) takeOver(run *facts.LeftRun) {
 func (j *judge) mayBeStoppedOnPurpose(h *facts.Host) bool {
 	if j.isMaskLeft(h) {
 		run := j.FindRun(h.HeldBy)
-		return !slices.Contains(maskingForNow, run.Playbook) && !run.Rejoins
+		return !run.Intent.WouldUnmask(h.Name) && !run.Rejoins
 	}
 	return h.IsIdle() && slices.ContainsFunc(j.LeftRuns, func(run facts.LeftRun) bool {
-		return run.Playbook == "stop-member" && !run.IsTakenOver && slices.Contains(run.Hosts, h.Name)
+		return !run.IsTakenOver && slices.Contains(j.intentOf(&run).Stops, h.Name)
 	})
 }
 
@@ -100,9 +91,9 @@ func (j *judge) judgeLeftovers(h *facts.Host) {
 	revert := j.settleFiles(RevertsFiles, h, run, "revert")
 	serves := j.servesOn(h.Name)
 	usesNewFiles := serves && h.Next != nil && len(h.Next.Settings)+len(h.Next.Files) == 0 && !h.Next.Program
-	// An upgrade sets this for one restart only.
-	isTemporary := !strings.HasPrefix(run.Playbook, "configure") && slices.Equal(h.Leftovers.Settings, []string{"snapshot-count"})
-	mayRevert := slices.Contains(changingOnlyFiles, run.Playbook)
+	intent := j.intentOf(run)
+	isTemporary := len(h.Leftovers.Settings) > 0 && len(lists.Without(h.Leftovers.Settings, intent.Temporary...)) == 0
+	mayRevert := intent.ChangesOnlyFiles
 	isKnownToDiffer := serves && h.Next != nil
 	isStopped := !serves && !h.Runs()
 	hasDiverged := j.hasDivergedWAL(h) || j.findDivergence(h) != NotDiverged

@@ -24,7 +24,7 @@ func (j *judge) findLeftRestore() (restore string, left *facts.LeftRun) {
 			continue
 		}
 		isBetweenRenames := h.LacksData() && slices.Contains(h.RestorePoints, run.ID)
-		isHalfUndone := run.Playbook == "undo-restore" && len(j.hostsByCluster()) > 1
+		isHalfUndone := j.intentOf(run).UndoesRestore && len(j.hostsByCluster()) > 1
 		switch {
 		case h.RestoredBy == run.ID, isBetweenRenames:
 			restore, left = run.ID, run
@@ -81,7 +81,7 @@ func (j *judge) judgeLeftRestore() bool {
 func (j *judge) findLeftForce() *facts.LeftRun {
 	return lists.Find(j.LeftRuns, func(r facts.LeftRun) bool {
 		isOver := r.IsTakenOver && !j.anyHost(func(h *facts.Host) bool { return h.HeldBy == r.ID })
-		return r.Playbook == "force-new-cluster-v2" && !isOver
+		return j.intentOf(&r).Forces && !isOver
 	})
 }
 

@@ -103,6 +103,7 @@ type Run struct {
 	By           string // run, process and user, if it was found at work by its lock or lease
 	ClusterID    string
 	PeerURLs     []string // of the voters after its last task
+	Intent       Intent   `json:",omitzero"` // only of a run that is known from its note
 }
 
 // Timer is a playbook that a timer runs regularly on the cluster.

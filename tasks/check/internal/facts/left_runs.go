@@ -13,7 +13,7 @@ type LeftRun struct {
 	User, Machine string
 	Began         time.Time
 	Hosts         []string // that it concerns
-	NewMembers    []string // of the cluster that it builds, if its operator has named them
+	NewMembers    []string // of the cluster that it builds, if that leaves out a host
 	HasHooks      bool
 	HasSiteSteps  bool
 	IsTakenOver   bool // a repair has begun, and may need further steps

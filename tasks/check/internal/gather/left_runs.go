@@ -54,6 +54,7 @@ func addNotes(f *facts.Facts, notes []runs.Note) {
 		known := f.FindRun(n.RunID)
 		hasMasked := slices.ContainsFunc(f.Hosts, func(h *facts.Host) bool { return h.HeldBy == n.RunID })
 		run := facts.Run{ID: n.RunID, Playbook: n.Playbook, Succeeded: n.End == string(runs.RunOK), Rejoins: slices.Contains(n.TrueVars, "rejoin")}
+		run.Intent = readIntent(n)
 		switch {
 		case known != nil && known.Going:
 			known.Playbook = cmp.Or(known.Playbook, n.Playbook)
@@ -68,17 +69,47 @@ func addNotes(f *facts.Facts, notes []runs.Note) {
 }
 
 func newLeftRun(n runs.Note) facts.LeftRun {
-	run := facts.LeftRun{
+	return facts.LeftRun{
 		ID: n.RunID, Playbook: n.Playbook, User: n.User, Machine: n.Machine, Began: n.Started, Hosts: n.Members,
-		HasHooks: n.HasHooks, HasSiteSteps: n.HasSiteSteps, IsTakenOver: n.TakenOverBy != nil,
+		HasHooks: n.HasHooks, HasSiteSteps: n.HasSiteSteps, IsTakenOver: n.TakenOverBy != nil, NewMembers: listNewMembers(n),
+	}
+}
+
+// readIntent uses the name of the playbook only for what the note does not say.
+func readIntent(n runs.Note) facts.Intent {
+	planned := n.Intent
+	guessed := facts.GuessIntent(n.Playbook, n.Members)
+	if planned == nil {
+		return guessed
+	}
+	in := facts.Intent{
+		MasksForNow: planned.Restores || planned.UndoesRestore || planned.Forces, Starts: planned.Starts, Stops: planned.Stops,
+		UndoesRestore: planned.UndoesRestore, Forces: planned.Forces, ChangesOnlyFiles: planned.ChangesOnlyFiles, Temporary: planned.Temporary,
+	}
+	if planned.IsPartial {
+		in.MasksForNow = in.MasksForNow || guessed.MasksForNow
+		in.ChangesOnlyFiles = guessed.ChangesOnlyFiles
+		in.Temporary = lists.Union(in.Temporary, guessed.Temporary)
+	}
+	return in
+}
+
+// listNewMembers returns LeftRun.NewMembers.
+func listNewMembers(n runs.Note) []string {
+	if planned := n.Intent; planned != nil && !planned.IsPartial {
+		buildsCluster := planned.Restores || planned.Forces
+		if buildsCluster && len(planned.Stops) > 0 {
+			return planned.Starts
+		}
+		return nil
 	}
 	switch n.Playbook {
 	case "restore-v3", "recover-quorum-v3":
-		run.NewMembers = n.HostVars["hosts"]
+		return n.HostVars["hosts"]
 	case "force-new-cluster-v2":
-		run.NewMembers = slices.Concat(n.HostVars["survivor"], n.HostVars["rejoin"])
+		return slices.Concat(n.HostVars["survivor"], n.HostVars["rejoin"])
 	}
-	return run
+	return nil
 }
 
 // readLeftovers reads what the left runs have on each host. The notes of takeovers stay for long, so those runs cost
