@@ -62,7 +62,7 @@ func decisionFunctions() []Function {
 		{
 			Name: "etcd::final_loss", Group: "etcd::", Signature: "etcd::final_loss(data list or map of objects, loss object) object",
 			Doc: "Recomputes a result of etcd::loss from the results of etcd_data_dir once all members are stopped. " +
-				"revisions is the loss now, and grew is true if the old cluster has accepted writes that were not counted.",
+				"revisions is the loss now, and grew is true if the old cluster has accepted writes that were neither counted nor confirmed by a resume.",
 			Example: `etcd::final_loss([{ revision = 45, ahead = 0 }], { highest = 42, saved = 40 })`,
 			Yields:  `{ grew = true, revisions = 5 }`, Impl: typedFunction(recountLoss, "data", "loss"),
 		},

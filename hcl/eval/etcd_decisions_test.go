@@ -43,7 +43,9 @@ func TestCountLoss(t *testing.T) {
 }
 
 func TestRecountLoss(t *testing.T) {
-	for d, want := range map[stoppedData]finalLoss{{15, 0}: {5, false}, {12, -1}: {5, false}, {15, 2}: {7, false}, {16, 0}: {6, true}} {
+	for d, want := range map[stoppedData]finalLoss{
+		{15, 0, false}: {5, false}, {12, -1, false}: {5, false}, {15, 2, false}: {7, false}, {16, 0, false}: {6, true}, {16, 0, true}: {6, false},
+	} {
 		if got := recountLoss([]stoppedData{d, {}}, countedLoss{Highest: 15, Saved: 10}); got != want {
 			t.Errorf("%+v: got %+v, want %+v", d, got, want)
 		}

@@ -178,8 +178,9 @@ func (l loss) describe(old oldCluster, s snapshot) (message, answer string) {
 }
 
 type stoppedData struct {
-	Revision int64 `cty:"revision"`
-	Ahead    int64 `cty:"ahead"`
+	Revision      int64 `cty:"revision"`
+	Ahead         int64 `cty:"ahead"`
+	LossConfirmed bool  `cty:"loss_confirmed" optional:"true"`
 }
 
 type countedLoss struct {
@@ -196,7 +197,8 @@ func recountLoss(data []stoppedData, before countedLoss) finalLoss {
 	l := finalLoss{Revisions: max(before.Highest-before.Saved, 0)}
 	for _, d := range data {
 		l.Revisions = max(l.Revisions, d.Revision+max(d.Ahead, 0)-before.Saved)
-		l.Grew = l.Grew || d.Revision > max(before.Highest, before.Saved)
+		isUncounted := d.Revision > max(before.Highest, before.Saved)
+		l.Grew = l.Grew || (isUncounted && !d.LossConfirmed)
 	}
 	return l
 }

@@ -12,7 +12,8 @@ import (
 
 // typedFunction makes a function of the language from one of Go, whose parameters have these names. Structs have
 // cty tags. A struct takes any object with its attributes, such as the results of a task, and null is the zero
-// value. The result is unknown if something is unknown that a parameter takes.
+// value. An attribute with the tag optional may be missing.
+// The result is unknown if something is unknown that a parameter takes.
 func typedFunction(f any, names ...string) function.Function {
 	impl := reflect.ValueOf(f)
 	ret, err := gocty.ImpliedType(reflect.Zero(impl.Type().Out(0)).Interface())
@@ -84,10 +85,11 @@ func (d *argumentDecoder) decode(v cty.Value, into reflect.Value) error {
 func (d *argumentDecoder) decodeAttributes(v cty.Value, into reflect.Value) error {
 	for _, field := range reflect.VisibleFields(into.Type()) {
 		name := field.Tag.Get("cty")
+		isMissing := !v.Type().IsObjectType() || !v.Type().HasAttribute(name)
 		switch {
-		case name == "":
+		case name == "", isMissing && field.Tag.Get("optional") == "true":
 			continue
-		case !v.Type().IsObjectType() || !v.Type().HasAttribute(name):
+		case isMissing:
 			return fmt.Errorf("an object with the attribute %s is needed; etcdplay explain names the task whose results fit", name)
 		}
 		if err := d.decode(v.GetAttr(name), into.FieldByIndex(field.Index)); err != nil {

@@ -104,6 +104,7 @@ type dataDirResults struct {
 	RestoredFrom   string   `play:"restored_from" doc:"The checksum of the snapshot from which etcdplay has restored this data; empty if there is none."`
 	RaisedBy       int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
 	RaisedTo       int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
+	LossConfirmed  bool     `play:"loss_confirmed" doc:"Whether this run was resumed with a confirmation that gives up the writes since its interruption."`
 }
 
 func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadir.Observation, err error) {
@@ -132,6 +133,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 		return h, err
 	}
 	h.Mount = i.Mount
+	h.LossConfirmed = oldcluster.HasConfirmedLaterWrites(l)
 	restored, _, err := readMarker(ctx, l.Host, dir)
 	if err != nil {
 		return h, err
@@ -167,7 +169,7 @@ func reportDataDir(_ dataDirArgs, h datadir.Observation) dataDirResults {
 		ids = append(ids, h.Member)
 	}
 	return dataDirResults{
-		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo,
+		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo, LossConfirmed: h.LossConfirmed,
 		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth, LacksRevisions: h.Missing.Count > 0,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,
 		Term: h.Term, Index: h.Index, Commit: h.Commit, Applied: h.Applied, SnapIndex: h.Snap, Revision: h.Revision, Ahead: h.Ahead,

@@ -34,17 +34,19 @@ func (a swapArgs) judgeOmitted(ctx context.Context, l engine.Look, hosts []world
 
 // findLossOfSwap finds the writes since an interruption, and the v2 keys. The first swap gives up those of all hosts.
 func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) engine.Loss {
-	hosts := a.listHosts(l.Cluster)
 	if consent := oldcluster.ReadConsent(l); consent != nil {
-		unswapped := lists.Filter(hosts, func(host string) bool { return !isSwappedOn(ctx, l, host) })
-		if loss := consent.FindLaterWrites(ctx, l, unswapped); loss.Typed != "" {
+		if loss := consent.FindLaterWrites(ctx, l, a.listUnswapped(ctx, l)); loss.Typed != "" {
 			return loss
 		}
 	}
 	if w.Cluster.Replaced {
 		return engine.Loss{}
 	}
-	return v2data.FindLoss(ctx, l, w.Cluster, hosts, nil)
+	return v2data.FindLoss(ctx, l, w.Cluster, a.listHosts(l.Cluster), nil)
+}
+
+func (a swapArgs) listUnswapped(ctx context.Context, l engine.Look) []string {
+	return lists.Filter(a.listHosts(l.Cluster), func(host string) bool { return !isSwappedOn(ctx, l, host) })
 }
 
 // isSwappedOn reports whether a host is seen to have the data that this run has restored.

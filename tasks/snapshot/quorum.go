@@ -60,7 +60,7 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 		case s.Cluster.Split:
 			return s, etcd.UnheardError(s.Cluster)
 		case s.Cluster.ID != "" && !s.Cluster.Known:
-			return s, errors.New(s.Cluster.Why + ". To stop the other cluster and set its data aside, use --var even_if_other=true")
+			return s, otherClusterError(l.Cluster, s.Cluster)
 		case !s.mayBecomeClear() || time.Since(begun) >= electionTime(l):
 			return s, s.unclearError()
 		}
@@ -70,6 +70,15 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 		}
 		ctx = conn.Afresh(ctx)
 	}
+}
+
+// otherClusterError names the harmless remedy first: the other cluster may be the one that a colleague has restored.
+func otherClusterError(inventory engine.Cluster, seen world.Cluster) error {
+	text := seen.Why + ". "
+	if inventory.ID != "" {
+		text += "If somebody has already restored the cluster, run " + advice.Inline("init", "--update") + " and then " + advice.Inline("check") + ". "
+	}
+	return errors.New(text + "To stop the other cluster and set its data aside, use --var even_if_other=true")
 }
 
 // mayBecomeClear reports whether another observation may say more: members may elect a leader, and an etcd that has

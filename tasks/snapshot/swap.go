@@ -51,6 +51,8 @@ type swapResults struct {
 	DataDir  string  `play:"data_dir" doc:"The data directory."`
 	Aside    *string `play:"aside" doc:"The path of the old data; null if there was none."`
 	AsideLog *string `play:"aside_log" doc:"The path of the old WAL; null if there was none, or if it is in the old data."`
+
+	Recounted *[]recount `play:"recounted" doc:"How far the old data had come on each host that still had it, if a resumed run has confirmed the loss of later writes; else null."`
 }
 
 type swapState struct {
@@ -63,6 +65,7 @@ type swapState struct {
 	Ours       bool                 `json:"ours"`  // the data directory has the marker of this run
 	Hosts      []world.HostEvidence `json:"hosts"`
 	Restorings []world.Restoring    `json:"same"` // what each host was restored from
+	Recounted  []recount            `json:"recounted,omitempty"`
 
 	omitted world.Verdict
 }
@@ -107,7 +110,11 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 	reading.Wait()
 	s.Looked = err == nil
 	s.omitted = a.judgeOmitted(ctx, l, s.Hosts)
-	return s, cmp.Or(err, readErr)
+	if err := cmp.Or(err, readErr); err != nil || l.Began.IsZero() {
+		return s, err
+	}
+	s.Recounted, err = a.recountOldData(ctx, l)
+	return s, err
 }
 
 // observePlaces reads what exists at the paths that are renamed.
@@ -164,6 +171,9 @@ func (s swapState) isDone() bool { return s.Looked && s.Ours && !s.Restored.Exis
 func (a swapArgs) results(c engine.Cluster, run string, s swapState) swapResults {
 	dir := a.dataDir(c)
 	r := swapResults{DataDir: dir}
+	if len(s.Recounted) > 0 {
+		r.Recounted = &s.Recounted
+	}
 	if s.Aside.Exists || (s.Data.Exists && s.Restored.Exists) {
 		aside := a.dataPlace(dir).aside
 		r.Aside = &aside
@@ -252,6 +262,7 @@ func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (sw
 // settleSwap compares inodes, which a rename keeps.
 func settleSwap(ctx context.Context, l engine.Look, a swapArgs, before swapState) (engine.Settlement, swapResults, error) {
 	now, err := a.observePlaces(ctx, l)
+	now.Recounted = before.Recounted
 	r := a.results(l.Cluster, l.RunID, now)
 	if err != nil {
 		return "", r, err

@@ -4,7 +4,7 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.loss.counted && !local.crosses_loss && !task.other_sources.diverged ? local.final_loss.revisions : null
+  value       = local.loss.counted && !local.crosses_loss && !task.other_sources.diverged ? local.lost_in_all : null
   description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
 }
 
@@ -70,6 +70,16 @@ output "next_backup" {
 output "inventory_members" { value = local.hosts[*].name }
 
 locals {
+  # If clients wrote after task.last_data, while the run was interrupted, the swaps have counted again.
+  recounted = [
+    for d in flatten([for s in task.swap : s.recounted if s.recounted != null]) :
+    d.host != local.salvaged_host ? d : merge(d, {
+      revision = local.salvaged_highest + max(d.last_write - local.salvaged_index, 0)
+      ahead    = 0
+    }) if !contains(task.before.other, d.host)
+  ]
+  lost_in_all = max(local.final_loss.revisions, etcd::final_loss(local.recounted, local.loss).revisions)
+
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot && !contains(local.to_enable, h.name)]
 }

@@ -1,4 +1,4 @@
-# Checks that the old cluster has stopped, and has accepted no writes that were not counted.
+# Checks that the old cluster has stopped, and has accepted no writes that were neither counted nor confirmed by a resume.
 locals {
   own_last_data = [for name, d in task.last_data : d if !contains(task.before.other, name)]
   final_loss    = etcd::final_loss(local.counted_last_data, local.loss)
@@ -28,5 +28,5 @@ task "etcd_data_dir" "last_data" {
 
 task "assert" "no_more_is_lost" {
   condition     = task.before.quorum || local.counted_highest == 0 || !local.final_loss.grew
-  error_message = "The old cluster has accepted writes since the loss was counted: now ${local.final_loss.revisions} revisions would be lost, not ${local.loss.revisions}. No data was changed. Close this run with `etcdplay abort ${run.id}`, and start a new one."
+  error_message = "The old cluster has accepted writes since the loss was counted: now ${local.final_loss.revisions} revisions would be lost, not ${local.loss.revisions}. No data was changed. To keep these writes, close this run with `etcdplay abort ${run.id}`. To give them up, run `etcdplay resume ${run.id}`, which asks for a new confirmation."
 }

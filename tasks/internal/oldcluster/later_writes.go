@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -49,6 +50,9 @@ type Consent struct {
 	until  time.Time
 	ends   map[string]Position // of the longest WAL that was read until then, by cluster ID
 	unread error               // of the run journal
+
+	// isOutgrown says that the operator has confirmed a number, and that the same process then found further writes.
+	isOutgrown bool
 }
 
 // ReadConsent returns nil if the operator has yet to confirm the loss, or has confirmed it in this process.
@@ -68,24 +72,74 @@ func ReadConsent(l engine.Look) *Consent {
 
 // findConsent is ReadConsent for a record. isRunning says that its last process is this one.
 func findConsent(r *runs.Record, isRunning bool) *Consent {
-	answers := lists.Filter(r.Answers, acceptsLoss)
-	if len(answers) == 0 {
+	answer := findLastAnswer(r)
+	if !answer.Yes {
 		return nil
 	}
-	answered := answers[len(answers)-1].At
-	begun := lists.Count(r.Processes, func(p runs.Process) bool { return !p.At.After(answered) })
+	begun := lists.Count(r.Processes, func(p runs.Process) bool { return !p.At.After(answer.At) })
 	begun = max(begun, 1) // the clock may have been set back
 	if isRunning && begun == len(r.Processes) {
 		return nil
 	}
-	c := &Consent{until: r.Processes[begun-1].Ended, ends: map[string]Position{}}
+	ended := r.Processes[begun-1].Ended
+	ends, _ := findEnds(r, ended)
+	counted, countedAt := findEnds(r, answer.At)
+	if countedAnswer.MatchString(answer.Answer) && hasGrown(counted, ends) {
+		return &Consent{until: countedAt, ends: counted, isOutgrown: true}
+	}
+	return &Consent{until: ended, ends: ends}
+}
+
+// countedAnswer matches the confirmations that cover only the writes that were counted before the question.
+var countedAnswer = lazyregexp.New(`^(lose \d+ revisions|use the salvaged data)`)
+
+// findEnds returns the end of the longest WAL of each cluster that a run had read by a time, and when it last read one.
+func findEnds(r *runs.Record, until time.Time) (ends map[string]Position, last time.Time) {
+	ends = map[string]Position{}
 	for _, t := range r.History {
 		cluster, end, hasReadWAL := findEnd(t.Results)
-		if hasReadWAL && !t.At.After(c.until) && end.IsAfter(c.ends[cluster]) {
-			c.ends[cluster] = end
+		if !hasReadWAL || t.At.After(until) {
+			continue
+		}
+		last = t.At
+		if end.IsAfter(ends[cluster]) {
+			ends[cluster] = end
 		}
 	}
-	return c
+	return ends, last
+}
+
+func hasGrown(before, after map[string]Position) bool {
+	for cluster, end := range before {
+		if after[cluster].IsAfter(end) {
+			return true
+		}
+	}
+	return false
+}
+
+// findLastAnswer returns the last answer that has accepted a loss; zero if there is none.
+func findLastAnswer(r *runs.Record) runs.Answer {
+	for _, a := range slices.Backward(r.Answers) {
+		if acceptsLoss(a) {
+			return a
+		}
+	}
+	return runs.Answer{}
+}
+
+// HasConfirmedLaterWrites reports whether the run's last confirmation is the one that FindLaterWrites asks for.
+func HasConfirmedLaterWrites(l engine.Look) bool {
+	if l.StateDir == "" || l.RunID == "" {
+		return false
+	}
+	r, err := runs.OpenRun(l.StateDir, l.RunID)
+	if err != nil { // ReadConsent reports a run journal that cannot be read
+		return false
+	}
+	since, hasPrefix := strings.CutPrefix(findLastAnswer(r).Answer, runs.LaterWritesPrefix)
+	_, err = time.Parse(time.RFC3339, since)
+	return hasPrefix && err == nil
 }
 
 // preliminaries begin the confirmations that come before the one about lost writes. Any other answer counts, since a
@@ -146,8 +200,12 @@ func (c *Consent) describe(found []hostWrites, run string) engine.Loss {
 	case most == 0:
 		return engine.Loss{}
 	}
+	since := " since the run was interrupted"
+	if c.isOutgrown {
+		since = " since the loss was counted"
+	}
 	return engine.Loss{
-		What:   what + " since the run was interrupted",
+		What:   what + since,
 		Detail: detail + " To keep them, close the run with " + advice.Inline("abort", run) + ".",
 		// The text has no number, which would be out of date before a script could repeat it.
 		Typed: runs.LaterWritesPrefix + c.until.UTC().Format(time.RFC3339),

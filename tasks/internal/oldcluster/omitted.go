@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -36,6 +37,7 @@ type Omitted struct {
 	voters    int            // of the whole cluster
 	answering []world.Member // of Members
 	unread    string         // the errors of the hosts, if no member list could be read
+	clones    []string       // the hosts whose data names omitted members, but has its own member at another address
 }
 
 // FindOmitted takes the members from the data on the hosts, and so also works while the cluster is down. It uses the
@@ -53,6 +55,11 @@ func FindOmitted(ctx context.Context, l engine.Look, hosts []string, live world.
 		return m
 	})
 	o := compare(l.Cluster, stored, live)
+	for i, host := range hosts {
+		if o.mayBeCloned(stored[i], l.Cluster.PeerURLs[host]) {
+			o.clones = append(o.clones, host)
+		}
+	}
 	if o.voters == 0 {
 		o.unread = strings.Join(lists.Without(failures, ""), "; ")
 	}
@@ -62,6 +69,15 @@ func FindOmitted(ctx context.Context, l engine.Look, hosts []string, live world.
 		}
 	}
 	return o
+}
+
+// mayBeCloned reports whether a host with these peer URLs may have only a copy of the omitted members' data. A host
+// that has got a new address looks the same, so only the operator can tell.
+func (o Omitted) mayBeCloned(data Membership, peerURLs []string) bool {
+	namesHost := slices.ContainsFunc(data.Members, func(m world.Member) bool { return world.SharesAddress(peerURLs, m.PeerURLs) })
+	ids := lists.Map(data.Members, func(m world.Member) string { return m.ID })
+	namesOmitted := slices.ContainsFunc(o.Members, func(m world.Member) bool { return slices.Contains(ids, m.ID) })
+	return namesOmitted && !namesHost
 }
 
 // compare finds the members that the inventory omits.
@@ -140,7 +156,11 @@ func IsNamed(m world.Member, names []string) bool {
 
 // Judge is Q12 for the omitted members, which a run cannot stop. lost has those that the operator has declared lost.
 func (o Omitted) Judge(lost []string) world.Verdict {
-	const add = "add the hosts to the inventory's members (the command init does that with --update)"
+	add := "add the hosts to the inventory's members with " + advice.Inline("init", "--update")
+	if len(o.clones) > 0 {
+		add = fmt.Sprintf("if the data on %[1]s is only a copy from another cluster, as on a cloned disk, do not touch those members: "+
+			"stop etcd on %[1]s, move its data directory and WAL aside, and run this command again. Otherwise, %s", prose.List(o.clones), add)
+	}
 	declare := "`--var lost_members=" + strings.Join(lists.Map(o.Members, world.Member.Label), ",") + "`"
 	mayReturn := lists.Filter(o.Members, func(m world.Member) bool { return isVoter(m) && !IsNamed(m, lost) })
 	var v world.Verdict

@@ -39,16 +39,17 @@ type Observation struct {
 	// Immovable is why data or log cannot be renamed, and what to do; "" if they can.
 	Immovable string `json:"immovable,omitempty"`
 
-	RestoredFrom string   `json:"restored_from,omitempty"` // the checksum at the end of the snapshot
-	Whole        bool     `json:"whole,omitempty"`         // the database was read, and can be restored
-	KeysHash     string   `json:"keys_hash,omitempty"`     // of the present keys in the database
-	KeysSum      uint32   `json:"keys_sum,omitempty"`      // the same for a comparison with etcd.SumKeys
-	Auth         bool     `json:"auth,omitempty"`          // clients have to log in
-	LastWrite    uint64   `json:"last_write,omitempty"`    // the last index of the log that may have raised the revision
-	WriteTerm    uint64   `json:"write_term,omitempty"`    // the term of that entry
-	Members      []string `json:"members,omitempty"`       // the IDs in the database
-	Learners     []string `json:"learners,omitempty"`      // those without a vote
-	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
+	LossConfirmed bool     `json:"loss_confirmed,omitempty"` // of later writes, according to the run journal
+	RestoredFrom  string   `json:"restored_from,omitempty"`  // the checksum at the end of the snapshot
+	Whole         bool     `json:"whole,omitempty"`          // the database was read, and can be restored
+	KeysHash      string   `json:"keys_hash,omitempty"`      // of the present keys in the database
+	KeysSum       uint32   `json:"keys_sum,omitempty"`       // the same for a comparison with etcd.SumKeys
+	Auth          bool     `json:"auth,omitempty"`           // clients have to log in
+	LastWrite     uint64   `json:"last_write,omitempty"`     // the last index of the log that may have raised the revision
+	WriteTerm     uint64   `json:"write_term,omitempty"`     // the term of that entry
+	Members       []string `json:"members,omitempty"`        // the IDs in the database
+	Learners      []string `json:"learners,omitempty"`       // those without a vote
+	Gone          []string `json:"gone,omitempty"`           // the IDs of removed members
 
 	// RaisedBy is the revision_bump of the restore that made the data, and RaisedTo the revision after it.
 	RaisedBy int64 `json:"raised_by,omitempty"`
