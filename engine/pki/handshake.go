@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"io"
 	"net"
 	"net/url"
@@ -38,12 +39,19 @@ const handshakeTimeout = 5 * time.Second
 
 // Shake makes a handshake at each URL, side by side.
 func (c Caller) Shake(ctx context.Context, urls ...string) []Answer {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	return lists.MapParallel(urls, func(u string) Answer { return c.shake(ctx, u) })
+	return lists.MapParallel(urls, func(u string) Answer {
+		a := c.shake(ctx, u)
+		var starting interface{ AwaitRelay(context.Context) bool } // on a host without forwarding
+		if errors.As(a.Err, &starting) && starting.AwaitRelay(ctx) {
+			return c.shake(ctx, u)
+		}
+		return a
+	})
 }
 
 func (c Caller) shake(ctx context.Context, address string) (a Answer) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
 	u, err := url.Parse(address)
 	if err != nil {
 		return Answer{Err: err}

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // dialer connects to an address, from a host or from this machine.
@@ -21,9 +23,7 @@ func (dial dialer) checkListening(ctx context.Context, u string) (addr string, e
 	if addr, err = dialAddr(u); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	c, err := dial(ctx, addr)
+	c, _, err := connect.Within(ctx, connectTimeout, dial, addr)
 	if err != nil {
 		return "", err
 	}

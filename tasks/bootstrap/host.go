@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 func hostType() *engine.Type {
@@ -99,6 +100,7 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 			return s, err
 		}
 	}
+	route.Admit(l, slices.Concat(a.Peers, a.Clients)...)
 	taken := s.checkAddresses(ctx, l.Host, a)
 	if u.ActiveState == "active" && s.Data {
 		taken = slices.DeleteFunc(taken, func(u string) bool { return slices.Contains(a.Peers, u) })
@@ -137,7 +139,7 @@ func (s *hostState) checkAddresses(ctx context.Context, h conn.Reader, a HostArg
 		case words != "":
 			s.addObstacle("%s %s", u, words)
 			taken = append(taken, u)
-		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, conn.ErrUnreachable), errors.Is(err, conn.ErrRefused):
+		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, conn.ErrUnreachable), errors.Is(err, conn.ErrRefused), route.IsHidden(err):
 			s.addObstacle("cannot check whether %s is in use: %v", u, err)
 		}
 	}

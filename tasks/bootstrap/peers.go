@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 func peersType() *engine.Type {
@@ -47,12 +48,13 @@ type PeersResults struct {
 
 func observePeers(ctx context.Context, l engine.Look, a PeersArgs) (PeersResults, error) {
 	s := PeersResults{}
+	route.Admit(l, a.URLs...)
 	words, ids, errs := make([]string, len(a.URLs)), make([]string, len(a.URLs)), make([]error, len(a.URLs))
 	var wg sync.WaitGroup
 	for i, u := range a.URLs {
 		wg.Go(func() {
 			var err error
-			if words[i], ids[i], err = dialer(l.Dial).describeListener(ctx, u); errors.Is(err, conn.ErrRefused) {
+			if words[i], ids[i], err = dialer(l.Dial).describeListener(ctx, u); errors.Is(err, conn.ErrRefused) || route.IsHidden(err) {
 				errs[i] = fmt.Errorf("cannot check whether a member runs at %s: %w", u, err)
 			}
 		})

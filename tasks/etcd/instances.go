@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // Instance is one of several clusters that may have the same IDs.
@@ -18,5 +19,10 @@ func ListInstances(ctx context.Context, l engine.Look, endpoints []string) []Ins
 		return nil
 	}
 	a.AwaitHosts(ctx)
-	return a.ListInstances(ctx)
+	var all []Instance
+	route.Reread(ctx, l, func() bool {
+		all = a.ListInstances(ctx)
+		return false // any endpoint may have another cluster
+	})
+	return all
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // listing is the member list as API 2 gives it. The journal keeps it.
@@ -188,7 +189,15 @@ func (s *endpointState) readIndexes(h http.Header) {
 
 // readList reads the member list that a quorum agrees on or, without a quorum, the one
 // that the member with the longest log remembers. The error says why no endpoint answered.
-func (a *access) readList(ctx context.Context) (listing, error) {
+func (a *access) readList(ctx context.Context) (l listing, err error) {
+	route.Reread(ctx, a.look, func() bool {
+		l, err = a.readListOnce(ctx)
+		return err == nil && l.Linear
+	})
+	return l, err
+}
+
+func (a *access) readListOnce(ctx context.Context) (listing, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	seen := make(chan endpointState, len(a.endpoints))

@@ -54,9 +54,19 @@ const maxSurveys = 3
 func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpointState) {
 	var outage world.Budget
 	for try := 1; ; try++ {
-		began := time.Now()
-		round := silence.Begin(a.look, silence.Client{Via: a.via, Timeout: readTimeout, IsTimeout: isTimeout, Ping: a.ping})
-		c, states := a.searching().surveyOnce(ctx, round)
+		var began time.Time
+		var round *silence.Round
+		var c world.Cluster
+		var states map[string]endpointState
+		route.Reread(ctx, a.look, func() bool {
+			began = time.Now()
+			round = silence.Begin(a.look, silence.Client{Via: a.via, Timeout: readTimeout, IsTimeout: isTimeout, Ping: a.ping})
+			c, states = a.searching().surveyOnce(ctx, round)
+			return route.IsComplete(c)
+		})
+		if c.Known {
+			route.AdmitMembers(a.look, c.Members)
+		}
 		round.End(ctx)
 		c.Abridged = round.HasSkipped()
 		b := c.Budget()

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/fetch"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // Download downloads a file over HTTP and installs it on a host.
@@ -79,6 +80,9 @@ func checkDownload(a downloadArgs) error {
 func observeDownload(ctx context.Context, l engine.Look, a downloadArgs) (downloadState, error) {
 	s, err := observeTarget(ctx, l, a)
 	if err != nil || s.contentMatches() {
+		return s, err
+	}
+	if err := route.CheckForwarding(ctx, l, a.URL); err != nil {
 		return s, err
 	}
 	s.start, err = observeStartFile(ctx, l, a.Path, func() ([]byte, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // HTTP sends a request.
@@ -185,13 +186,15 @@ func planHTTP(p engine.Planning, a httpArgs, s httpState) (engine.Planned, httpR
 	return planned, s.Answer
 }
 
-// precheckHTTP has the plan find a token or a certificate that cannot be read.
-func precheckHTTP(_ context.Context, _ engine.Look, a httpArgs, _ *world.World) error {
+// precheckHTTP has the plan find a token or a certificate that cannot be read, and a host that may not connect.
+func precheckHTTP(ctx context.Context, l engine.Look, a httpArgs, _ *world.World) error {
 	if (a.CertFile == "") != (a.KeyFile == "") { // the other one is not known yet
 		a.CertFile, a.KeyFile = "", ""
 	}
-	_, err := newRequest(a)
-	return err
+	if _, err := newRequest(a); err != nil {
+		return err
+	}
+	return route.CheckForwarding(ctx, l, a.URL)
 }
 
 func applyHTTP(ctx context.Context, h engine.Hands, a httpArgs, _ httpState) (httpResults, error) {

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // longestWait is the default timeout of the tasks of this package.
@@ -32,7 +34,7 @@ task "wait" "database" {
 }`,
 		Effect: engine.Read, Where: engine.Either, Timeout: longestWait,
 		UsualOf: func(a waitArgs) engine.Usual { return engine.Usual{Seconds: ptr.Duration(a.Duration, 0).Seconds()} },
-		ReachOf: reachOfWait, Check: checkWait, Observe: observeWait, Plan: planWait,
+		ReachOf: reachOfWait, Check: checkWait, Observe: observeWait, Plan: planWait, Precheck: precheckWait,
 		Report: func(waitArgs, struct{}) struct{} { return struct{}{} },
 	})
 }
@@ -86,6 +88,10 @@ func observeWait(ctx context.Context, l engine.Look, a waitArgs) (s struct{}, er
 		_ = c.Close() // nothing was sent
 		return true, nil
 	})
+}
+
+func precheckWait(ctx context.Context, l engine.Look, a waitArgs, _ *world.World) error {
+	return route.CheckForwarding(ctx, l, "//"+ptr.Or(a.Address, ""))
 }
 
 func planWait(_ engine.Planning, a waitArgs, _ struct{}) (engine.Planned, struct{}) {

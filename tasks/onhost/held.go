@@ -131,15 +131,19 @@ func (t *Tool) AskWithSecrets(ctx context.Context, r conn.Reader, verb string, q
 	if err != nil {
 		return err
 	}
-	argv := []string{t.path, Command, verb}
-	if p, isHeld := t.held(); isHeld && !t.installed {
-		argv = p.command(execHeld, Command, verb)
-	}
-	res, err := r.Query(ctx, conn.Command{Argv: argv, Stdin: request})
+	res, err := r.Query(ctx, conn.Command{Argv: t.commandFor(verb), Stdin: request})
 	if err != nil {
 		return err
 	}
 	return decodeAnswer(verb, res.ExitCode, res.Stdout, res.Stderr, a)
+}
+
+// commandFor returns the command for a verb of the program that the host has or holds.
+func (t *Tool) commandFor(verb string) []string {
+	if p, isHeld := t.held(); isHeld && !t.installed {
+		return p.command(execHeld, Command, verb)
+	}
+	return []string{t.path, Command, verb}
 }
 
 // Provide makes sure that Do has a program to run. It installs one, unless the host holds it for this command.

@@ -118,6 +118,12 @@ func Serve(ctx context.Context, verbs []Verb, args []string, stdin io.Reader, st
 	if args[0] == unpackVerb {
 		return serveUnpack(stdin, stdout, stderr)
 	}
+	if args[0] == relayVerb {
+		if err := serveRelay(ctx, stdin, stdout); err != nil {
+			return misuse("relay: %v", err)
+		}
+		return 0
+	}
 	var raw []byte
 	if len(args) == 2 {
 		raw = []byte(args[1])

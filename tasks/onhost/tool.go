@@ -53,7 +53,7 @@ case $me in
   *,noexec,*) b=/opt/etcdplay-on-host p=/opt ;;
   *) b=/var/lib/etcdplay p=/var/lib ;;
   esac ;;
-*) cd; p=$(pwd -P) b=$p/.local/state/etcdplay ;;
+*) cd "${HOME:-$(getent passwd "$me" | cut -d: -f6)}"; p=$(pwd -P) b=$p/.local/state/etcdplay ;;
 esac
 echo "$b"; echo "$p"
 echo "$SANDBOX_ROOT"

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
-// unpackVerb is the one verb without a request and an answer: it does what conn.File.Unpacker requires.
+// unpackVerb is a verb without a request and an answer: it does what conn.File.Unpacker requires.
 const unpackVerb = "unpack"
 
 // Unpacker returns the command for conn.File.Unpacker, if the host has this program already; else nil.

@@ -111,7 +111,7 @@ func connectForRelay(ctx context.Context, l engine.Look, endpoint string) (conn.
 	if err != nil {
 		return nil, err
 	}
-	forwarded, err := host.Dial(ctx, cmp.Or(address, u.Host))
+	forwarded, err := host.Dial(route.WithoutRelay(ctx), cmp.Or(address, u.Host))
 	if err != nil {
 		return nil, err
 	}

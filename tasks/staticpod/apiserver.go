@@ -1,8 +1,10 @@
 package staticpod
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -30,6 +32,10 @@ func (p Pod) AwaitServer(ctx context.Context, r conn.Reader) error {
 			return false, err
 		}
 		answer, err := client.Do(request)
+		if errors.Is(err, conn.ErrNoForwarding) {
+			err = askWithCurl(ctx, r, ready.String())
+			return err == nil, err
+		}
 		if err != nil {
 			return false, fmt.Errorf("its API server does not answer at %s", ready)
 		}
@@ -39,4 +45,16 @@ func (p Pod) AwaitServer(ctx context.Context, r conn.Reader) error {
 		}
 		return true, nil
 	})
+}
+
+// askWithCurl is for a host whose sshd prohibits forwarding, since etcdplay's relay connects only to etcd.
+func askWithCurl(ctx context.Context, r conn.Reader, url string) error {
+	said, err := r.Query(ctx, conn.Command{Argv: []string{"curl", "-q", "-fgksS", "--noproxy", "*", "--max-time", "3", "--url", url}})
+	if err != nil {
+		return fmt.Errorf("the sshd of %s prohibits forwarding, so curl has to ask its API server: %w", r.Name(), err)
+	}
+	if said.ExitCode != 0 {
+		return fmt.Errorf("its API server is not ready at %s: %s", url, bytes.TrimSpace(said.Stderr))
+	}
+	return nil
 }

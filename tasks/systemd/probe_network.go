@@ -104,8 +104,7 @@ func tryFromPeer(ctx context.Context, l engine.Look, m world.Member, peers []wor
 		}
 		engine.Sleep(ctx, steadyFor)
 	}
-	isForbidden := strings.Contains(err.Error(), "administratively prohibited") // SSH's words, as for PermitOpen
-	if isForbidden || errors.Is(err, conn.ErrUnreachable) {
+	if errors.Is(err, conn.ErrNoForwarding) || errors.Is(err, conn.ErrUnreachable) {
 		return notProbed(err.Error())
 	}
 	if unable := dialAny(ctx, from, open); unable != nil {
@@ -119,7 +118,7 @@ func dialAny(ctx context.Context, from conn.Reader, urls []string) error {
 	var last error = notProbed("there is no valid peer URL")
 	_, _, _ = inspect.FindListener(ctx, func(ctx context.Context, address string) (c net.Conn, _ error) { // only the errors of dials matter
 		c, last = from.Dial(ctx, address)
-		if last != nil && ctx.Err() != nil {
+		if last != nil && ctx.Err() != nil && !errors.Is(last, conn.ErrNoForwarding) {
 			last = fmt.Errorf("no answer from %s within %s", address, dialPatience)
 		}
 		return c, last

@@ -49,7 +49,7 @@ func TestPeerPort(t *testing.T) {
 		{">b", errors.New("no route to host"), "0 a and c cannot connect to the peer port of b at http://b:2380 (no route to host)"},
 		{"c>b", nil, "0 c cannot connect to the peer port of b at http://b:2380 (no answer"},
 		{">", errors.New("session open refused"), "2 <nil>"},
-		{"a>b", errors.New("ssh: rejected: administratively prohibited"), "1 <nil>"},
+		{"a>b", conn.ErrNoForwarding, "1 <nil>"},
 		{"a>b", conn.ErrUnreachable, "1 <nil>"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

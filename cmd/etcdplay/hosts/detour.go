@@ -35,10 +35,20 @@ func (p *Pool) listDetours(avoid engine.HostSpec) (detours []dialer) {
 			continue
 		}
 		if c.loggedIn || c.connected || c.attempt != nil {
-			detours = append(detours, c.host.Dial)
+			detours = append(detours, p.dialerOfDetour(c.host, avoid))
 		}
 	}
 	return detours
+}
+
+// dialerOfDetour uses the relay of another host only if the avoided host cannot run its own, as with a full disk. It
+// needs p.mu.
+func (p *Pool) dialerOfDetour(other conn.Host, avoid engine.HostSpec) dialer {
+	s := p.relays[avoid.Name]
+	if s != nil && s.isDone() && s.err != nil {
+		return withRelay(other, p.dialByRelay).Dial
+	}
+	return other.Dial
 }
 
 // dialFirst tries all routes at once, and returns the first connection. If all fail, the error is a refused connection
@@ -83,20 +93,76 @@ func isPortRefused(err error) bool {
 	return !isHostLost(err) && conn.IsPortRefused(err)
 }
 
-// dialAround connects to a member whose host prohibits forwarding. A refused connection on a detour does not prove that
-// the member is down: it may listen only on loopback, or a firewall may reject the connection. So the host is asked too.
+// dialOrRelay tries the detours, and also the relay once they have failed or are slow. If the relay has tried the address,
+// its result counts. Otherwise err wraps conn.ErrNoForwarding, and detourErr is the result of the detours.
+func dialOrRelay(ctx context.Context, addr string, detours []dialer, relay dialer) (c net.Conn, detourErr, err error) {
+	limited, endDetours := context.WithTimeout(ctx, detourLimit)
+	defer endDetours()
+	headStart, endHeadStart := context.WithTimeout(ctx, secondWayAfter)
+	defer endHeadStart()
+	var detourFailure, relayFailure error // they are read only after both routes have failed
+	byDetours := func(context.Context, string) (c net.Conn, _ error) {
+		c, detourFailure = dialFirst(limited, addr, detours)
+		if detourFailure != nil {
+			endHeadStart()
+		}
+		return c, detourFailure
+	}
+	byRelay := func(ctx context.Context, _ string) (c net.Conn, _ error) {
+		<-headStart.Done()
+		relayFailure = ctx.Err()
+		if relayFailure == nil {
+			c, relayFailure = relay(ctx, addr)
+		}
+		return c, relayFailure
+	}
+	if c, err := dialFirst(ctx, addr, []dialer{byDetours, byRelay}); err == nil {
+		return c, nil, nil
+	}
+	return nil, detourFailure, relayFailure
+}
+
+// dialFromOthers connects without the sshd of avoid, after the sshd of other has prohibited the forwarding.
+func (p *Pool) dialFromOthers(ctx context.Context, avoid engine.HostSpec, other conn.Host, addr string) (net.Conn, error) {
+	c, detourErr, err := dialOrRelay(ctx, addr, p.listDetours(avoid), withRelay(other, p.dialByRelay).Dial)
+	if errors.As(err, new(*noRelayError)) && isPortRefused(detourErr) {
+		return nil, detourErr
+	}
+	return c, err
+}
+
+// dialAround connects to a member whose host prohibits forwarding.
 func (p *Pool) dialAround(ctx context.Context, own engine.HostSpec, onlyThere bool, addr string) (net.Conn, error) {
+	relay := func(ctx context.Context, addr string) (net.Conn, error) { return p.dialOwnRelay(ctx, own, addr) }
+	if p.hasRelay(own.Name) {
+		p.routes.NoteProhibited(addr, nil) // a time-out is now the member's
+		c, err := relay(ctx, addr)
+		if !errors.As(err, new(*noRelayError)) {
+			return c, err
+		}
+	}
+	p.routes.NoteProhibited(addr, &conn.NoRouteError{Host: own.Name, Address: addr})
 	var detours []dialer
 	if !onlyThere {
 		detours = p.listDetours(own)
 	}
+	c, detourErr, err := dialOrRelay(ctx, addr, detours, relay)
+	if !errors.As(err, new(*noRelayError)) {
+		return c, err
+	}
+	c, judged := p.judgeWithoutRelay(ctx, own, addr, detours, detourErr)
+	if errors.Is(judged, conn.ErrNoForwarding) {
+		judged = fmt.Errorf("%w; %w", judged, err)
+	}
+	return c, judged
+}
+
+// judgeWithoutRelay decides what the error of the detours means. A refused connection does not prove that the member is
+// down: it may listen only on loopback, or a firewall may reject the connection. So the host is asked too.
+func (p *Pool) judgeWithoutRelay(ctx context.Context, own engine.HostSpec, addr string, detours []dialer, err error) (net.Conn, error) {
 	_, port, _ := net.SplitHostPort(addr) // sshd has been asked for this address
 	limited, cancel := context.WithTimeout(ctx, detourLimit)
 	defer cancel()
-	c, err := dialFirst(limited, addr, detours)
-	if err == nil {
-		return c, nil
-	}
 	isClosed := p.isPortClosed(ctx, own, port)
 	if !isClosed && isPortRefused(err) { // the member may have started in between
 		if c, err := dialFirst(limited, addr, detours); err == nil {

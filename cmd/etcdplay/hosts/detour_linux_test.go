@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
+// TestNoForwarding dials ports that the inventory does not name, so no relay is used.
 func TestNoForwarding(t *testing.T) {
 	const address = "127.0.0.2"
 	onLoopback := func(t *testing.T) string {

@@ -29,7 +29,8 @@ const (
 // well: otherwise a broken sshd would look like a broken etcd. If there is none, or hosts
 // are not reached by SSH, the address is dialled from this machine. The address of a
 // container, and a loopback address, are dialled only through the member's host. If that
-// host prohibits forwarding and no other route leads to the member, the error is a *conn.NoRouteError.
+// host prohibits forwarding, the other routes are tried, and then a relay on that host. If none of them
+// leads to the member, the error wraps conn.ErrNoForwarding.
 func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := p.dial(ctx, addr)
 	if err != nil {
@@ -61,7 +62,6 @@ func (p *Pool) dialStated(ctx context.Context, own *engine.HostSpec, onlyThere b
 	}
 	c, err := dial(ctx, *own, addr)
 	if errors.Is(err, conn.ErrNoForwarding) {
-		p.routes.NoteProhibited(addr, &conn.NoRouteError{Host: own.Name, Address: addr})
 		c, err = p.dialAround(ctx, *own, onlyThere, addr)
 	}
 	if err == nil || isPortRefused(err) {
@@ -77,7 +77,7 @@ func (p *Pool) dialUnowned(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := other.Dial(ctx, addr)
 		isLoopback := locality.IsOwnURL("//" + addr)
 		if errors.Is(err, conn.ErrNoForwarding) && !isLoopback {
-			return dialFirst(ctx, addr, p.listDetours(engine.HostSpec{Name: other.Name()}))
+			return p.dialFromOthers(ctx, engine.HostSpec{Name: other.Name()}, other, addr)
 		}
 		if err == nil || !isLoopback {
 			return c, err
@@ -96,7 +96,7 @@ func (p *Pool) openForRoutes(ctx context.Context, spec engine.HostSpec) (conn.Re
 	if err != nil {
 		return nil, err
 	}
-	return etcdunit.WithRunners(host), nil
+	return etcdunit.WithRunners(withRelay(host, p.dialAdmitted)), nil // routes dial only addresses of the member's process
 }
 
 // ListConfined returns the hosts whose members can be reached only from there. An inventory for any other machine needs a
@@ -133,7 +133,13 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 		case <-time.After(wait):
 		}
 		if other := p.connectedHost(own.Name); other != nil {
-			another = other.Dial
+			another = func(ctx context.Context, addr string) (net.Conn, error) {
+				c, err := other.Dial(ctx, addr)
+				if errors.Is(err, conn.ErrNoForwarding) {
+					return p.dialFromOthers(ctx, own, other, addr)
+				}
+				return c, err
+			}
 			break
 		}
 	}
@@ -146,9 +152,6 @@ func (p *Pool) dialBothWays(ctx context.Context, own engine.HostSpec, addr strin
 	}
 	go func() {
 		c, err := another(ctx, addr)
-		if errors.Is(err, conn.ErrNoForwarding) {
-			c, err = dialFirst(ctx, addr, p.listDetours(own))
-		}
 		if err == nil {
 			c, err = p.admitDetour(own.Name, c)
 		}

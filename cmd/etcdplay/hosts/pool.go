@@ -50,10 +50,14 @@ type Pool struct {
 	routes *etcd.Routes
 	shared *ssh.Shared // what all SSH connections have in common
 
+	life context.Context // ends with Close
+	end  context.CancelFunc
+
 	unanswered sync.Map // has the addresses at which nothing listened when their own host dialled last
 
 	mu             sync.Mutex
 	connections    map[string]*connection // by host name
+	relays         map[string]*relayStart // the latest, by host name
 	takenOver      []runs.Contact         // hosts taken over since the last call of Contacts
 	reportedKeys   int                    // how many host keys Contacts has returned
 	changesAllowed bool
@@ -83,6 +87,8 @@ type connection struct {
 // config says how a host is reached by SSH. The caller closes the pool.
 func New(specs []engine.HostSpec, config func(engine.HostSpec) ssh.Config) *Pool {
 	p := &Pool{specs: specs, config: config, shared: &ssh.Shared{}, connections: map[string]*connection{}}
+	p.relays = map[string]*relayStart{}
+	p.life, p.end = context.WithCancel(context.Background())
 	p.Lease = &runs.Lease{Host: p.leaser}
 	p.routes = etcd.NewRoutes(&p.Kept, p.openForRoutes)
 	p.routes.Set(engine.Cluster{}, specs)
@@ -108,7 +114,7 @@ func (p *Pool) Host(ctx context.Context, spec engine.HostSpec) (conn.Host, error
 	if err != nil {
 		return nil, p.noteRefusedKey(err)
 	}
-	return leasedHost{etcdunit.WithRunners(host), p.Lease.Check}, nil
+	return leasedHost{etcdunit.WithRunners(withRelay(host, p.dialByRelay)), p.Lease.Check}, nil
 }
 
 // HostForPlan is Host for one plan, from the first observation of the hosts until it is complete: what is read
@@ -292,6 +298,7 @@ func (p *Pool) AllowChanges() {
 // Close closes all connections.
 func (p *Pool) Close() {
 	p.Kept.Close()
+	p.end()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var all sync.WaitGroup

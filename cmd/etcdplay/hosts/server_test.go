@@ -31,6 +31,7 @@ type server struct {
 
 	silent    atomic.Bool  // accepts connections and never answers
 	prohibits atomic.Bool  // forwards no connections
+	keepsUser atomic.Bool  // runs commands as the user of the test, who may run the test binary
 	connected atomic.Int64 // connections to the server
 	logins    atomic.Int64
 	forwarded atomic.Int64 // connections made for clients
@@ -112,7 +113,7 @@ func (s *server) serve(c net.Conn, config *gossh.ServerConfig, home string) {
 		switch n.ChannelType() {
 		case "session":
 			if channel, requests, err := n.Accept(); err == nil {
-				all.Go(func() { runCommand(channel, requests, home) })
+				all.Go(func() { s.runCommand(channel, requests, home) })
 			}
 		case "direct-tcpip":
 			all.Go(func() { s.forward(n) })
@@ -158,7 +159,7 @@ func (s *server) forward(n gossh.NewChannel) {
 	_, _ = io.Copy(channel, target)
 }
 
-func runCommand(channel gossh.Channel, requests <-chan *gossh.Request, home string) {
+func (s *server) runCommand(channel gossh.Channel, requests <-chan *gossh.Request, home string) {
 	defer channel.Close()
 	for r := range requests {
 		var line struct{ Text string }
@@ -171,7 +172,7 @@ func runCommand(channel gossh.Channel, requests <-chan *gossh.Request, home stri
 		cmd := exec.Command("/bin/sh", "-c", line.Text)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = channel, channel, channel.Stderr()
 		cmd.Dir = home
-		if os.Geteuid() == 0 {
+		if os.Geteuid() == 0 && !s.keepsUser.Load() {
 			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: unprivileged, Gid: unprivileged}}
 		}
 		var status struct{ Code uint32 }

@@ -44,7 +44,7 @@ func TestProofKeepsSoundMember(t *testing.T) {
 	c.shell(1, "echo 'PermitOpen *:2379' >/etc/ssh/sshd_config.d/00-closed.conf && systemctl reload ssh")
 	c.shell(2, "systemctl stop etcd")
 	c.awaitGreeting(1, 3)
-	if out, succeeded := c.runJob(replaceSecond...); !succeeded || !strings.Contains(out, "No connection can be tried from m1") {
-		t.Error("without forwarding, want a warning and a replacement")
+	if out, succeeded := c.runJob(replaceSecond...); !succeeded || strings.Contains(out, "No connection can be tried from m1") {
+		t.Error("without forwarding, want a test of the port through the relay, and a replacement")
 	}
 }

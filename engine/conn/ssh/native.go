@@ -373,8 +373,7 @@ func (n *native) dial(ctx context.Context, addr string) (net.Conn, error) {
 		case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
 			return nil, fmt.Errorf("%s: %w: %w", addr, conn.ErrNoForwarding, err)
 		case errors.As(err, &refused) && refused.Reason == ssh.ConnectionFailed:
-			// The message is that of the host's connect, such as "Connection refused".
-			return nil, fmt.Errorf("%s: %w", addr, &net.OpError{Op: "dial", Net: "tcp", Err: errors.New(strings.ToLower(refused.Message))})
+			return nil, fmt.Errorf("%s: %w", addr, connectError(refused))
 		case errors.As(err, &refused), ctx.Err() != nil:
 			return nil, fmt.Errorf("%s: %w", addr, err)
 		}

@@ -219,6 +219,8 @@ func (o *openSSH) dial(ctx context.Context, addr string) (net.Conn, error) {
 			return nil, fmt.Errorf("%s: %w: %s", addr, conn.ErrNoForwarding, reason)
 		case reason == "connect failed: Connection refused":
 			refusal = "connection refused"
+		case reason == "" && strings.Contains(refusal, "refused by peer"): // which must not count as the port's answer
+			return nil, fmt.Errorf("%s: %w, or cannot connect there; ssh has not logged the reason", addr, conn.ErrNoForwarding)
 		}
 		return nil, fmt.Errorf("dial %s: %s", addr, refusal)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -182,10 +183,8 @@ func FindListener(ctx context.Context, dial func(context.Context, string) (net.C
 		if err != nil {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, timeout)
-		c, err := dial(limited, at.Host)
-		mute = mute || (err != nil && limited.Err() != nil)
-		cancel()
+		c, isSilent, err := connect.Within(ctx, timeout, dial, at.Host)
+		mute = mute || isSilent
 		if errors.Is(err, engine.ErrImagined) {
 			return "", mute, err
 		}

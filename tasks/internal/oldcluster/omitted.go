@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // Membership is the member list in the data of one host, and the answer of the verb data-dir-members. What is missing
@@ -136,6 +137,7 @@ type dialer = func(ctx context.Context, address string) (net.Conn, error)
 // answers reports whether something listens at a peer URL of the member. It also connects from the hosts, because a
 // firewall often admits only members there.
 func answers(ctx context.Context, l engine.Look, hosts []string, m world.Member) bool {
+	route.Admit(l, m.PeerURLs...)
 	dialers := lists.Map(hosts, func(host string) dialer {
 		return func(ctx context.Context, address string) (net.Conn, error) { return l.DialFrom(ctx, host, address) }
 	})

@@ -62,7 +62,7 @@ func (w Way) mayBeElsewhere(err error) bool {
 	if errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused) {
 		return false
 	}
-	if errors.Is(err, conn.ErrNoForwarding) { // any route that the host could show needs forwarding too
+	if errors.Is(err, conn.ErrNoForwarding) { // any route that the host could show needs forwarding or the relay too
 		return false
 	}
 	return !conn.IsPortRefused(err) || w.isAlone || engine.IsComposeService(w.setup.Unit)

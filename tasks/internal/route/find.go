@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/container"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
@@ -47,18 +48,26 @@ func (w Way) findRoute(ctx context.Context, r conn.Reader, running proc.Host) (f
 	case !p.Isolated:
 		return found{w.chooseListener(listeners), p.PID}, nil
 	}
+	var prohibited error
 	for _, list := range []func() []string{
 		func() []string { return listOwnAddresses(*p, port) },
 		func() []string { return append(listPublished(ctx, r, *p, port), w.address) },
 	} {
 		for _, address := range list() {
-			if endsAt(ctx, r, address, *p, port) {
+			isRoute, err := endsAt(ctx, r, address, *p, port)
+			if isRoute {
 				return found{address, p.PID}, nil
+			}
+			if errors.Is(err, conn.ErrNoForwarding) {
+				prohibited = err
 			}
 		}
 	}
+	if prohibited != nil {
+		return found{}, prohibited
+	}
 	return found{}, fmt.Errorf("etcd runs in a container on %s (%s), but neither the container's address nor a published port leads to its port %d. "+
-		"It has to listen on 0.0.0.0 there, and sshd has to allow forwarding", w.Host.Name, p, port)
+		"It has to listen on 0.0.0.0 there", w.Host.Name, p, port)
 }
 
 // explainNoProcess refuses to dial if whatever answers would be another etcd.
@@ -141,16 +150,14 @@ const proofTimeout = 2 * time.Second
 // endsAt reports whether an address leads from the host to a port of a process in another network namespace. The
 // address of a rootless container means another machine on the host, and a published port may be another container's.
 // So a connection has to appear at the process when this one is opened, and end when this one is closed.
-func endsAt(ctx context.Context, r conn.Reader, address string, p proc.Process, port uint16) bool {
+func endsAt(ctx context.Context, r conn.Reader, address string, p proc.Process, port uint16) (bool, error) {
 	before, err := p.ListCallers(ctx, r, port)
 	if err != nil {
-		return false
+		return false, err
 	}
-	dialling, cancel := context.WithTimeout(ctx, proofTimeout)
-	defer cancel()
-	c, err := r.Dial(dialling, address)
+	c, _, err := connect.Within(ctx, proofTimeout, r.Dial, address)
 	if err != nil {
-		return false
+		return false, err
 	}
 	await := func(differ func(now []string) []string) []string {
 		for _, pause := range []time.Duration{0, 50 * time.Millisecond, 300 * time.Millisecond} {
@@ -164,5 +171,5 @@ func endsAt(ctx context.Context, r conn.Reader, address string, p proc.Process, 
 	}
 	opened := await(func(now []string) []string { return lists.Without(now, before...) })
 	_ = c.Close() // nothing was written
-	return len(opened) > 0 && len(await(func(now []string) []string { return lists.Without(opened, now...) })) > 0
+	return len(opened) > 0 && len(await(func(now []string) []string { return lists.Without(opened, now...) })) > 0, nil
 }

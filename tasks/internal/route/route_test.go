@@ -105,10 +105,10 @@ func TestEndsAt(t *testing.T) {
 		return l.Addr().String()
 	}
 	own, other, p := listen(), listen(), proc.Process{PID: os.Getpid()}
-	if !endsAt(t.Context(), here, own, p, portOf(own)) {
+	if isRoute, err := endsAt(t.Context(), here, own, p, portOf(own)); !isRoute || err != nil {
 		t.Error("the process is not found at its own port")
 	}
-	if endsAt(t.Context(), here, other, p, portOf(own)) {
+	if isRoute, _ := endsAt(t.Context(), here, other, p, portOf(own)); isRoute {
 		t.Error("another listener is taken for the process")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -30,12 +31,16 @@ type Open func(context.Context, engine.HostSpec) (conn.Reader, error)
 type Table struct {
 	open Open
 
-	prohibited sync.Map // by address, the error of NoteProhibited
+	prohibited     sync.Map    // by address, the error of NoteProhibited
+	hasProhibition atomic.Bool // there has been such an error
 
 	mu       sync.Mutex
 	cluster  engine.Cluster
 	specs    []engine.HostSpec
 	searches map[string]*search // the latest, by host and address
+
+	admitted    []string          // URLs, see Admit
+	relayStarts []<-chan struct{} // see NoteRelayStart
 }
 
 const keptName = "routes"

@@ -1,16 +1,21 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // visibleTimeout limits one test of a route.
@@ -26,7 +31,12 @@ func IsHidden(err error) bool {
 
 // NoteProhibited records that a host has prohibited the forwarding to an address, and that no other route has been found
 // yet. A nil cause withdraws that.
-func (t *Table) NoteProhibited(address string, cause error) { t.prohibited.Store(address, cause) }
+func (t *Table) NoteProhibited(address string, cause error) {
+	t.prohibited.Store(address, cause)
+	if cause != nil {
+		t.hasProhibition.Store(true)
+	}
+}
 
 // ExplainTimeout returns the cause of NoteProhibited for an endpoint, and else timeout. A request may give up while
 // other routes are still being tried, and its member must not count as failed for that reason.
@@ -59,6 +69,7 @@ func CheckVisible(ctx context.Context, l engine.Look, host string, temporary []s
 	if _, err := l.AtNow(ctx, host); err != nil { // the login must not use up the time of the test
 		return nil // the tasks on that host report it
 	}
+	Admit(l, temporary...)
 	isOfHost := func(endpoint string) bool {
 		w, err := t.Find(addressOf(endpoint))
 		return err == nil && w.Host != nil && w.Host.Name == host
@@ -72,21 +83,44 @@ func CheckVisible(ctx context.Context, l engine.Look, host string, temporary []s
 			ID:   "can-see",
 			Text: fmt.Sprintf("etcdplay could not see a new member on %s: %v", host, causes[0]),
 			Help: "allow forwarding in the sshd of " + host + " (AllowTcpForwarding, DisableForwarding, PermitOpen), " +
-				"or make that port reachable from this machine or from another member's host",
+				"let that host run the etcdplay binary, or make that port reachable from this machine or from another member's host",
 		}}}
 	}
 	return nil
 }
 
+// CheckForwarding is the precheck of a task that connects from its host to a URL. It fails if sshd prohibits that, and no
+// relay makes the connection. It asks only if some host has prohibited a connection before, so other sites lose no time.
+func CheckForwarding(ctx context.Context, l engine.Look, target string) error {
+	u, err := url.Parse(target)
+	if err != nil || u.Host == "" || l.Host == nil || l.AtNow == nil || !Of(l).hasProhibition.Load() {
+		return nil
+	}
+	spec := Of(l).findSpec(func(s engine.HostSpec) bool { return s.Name == l.Host.Name() })
+	if spec == nil || spec.Connection.Kind != "ssh" {
+		return nil
+	}
+	host, err := l.AtNow(ctx, l.Host.Name())
+	if err != nil {
+		return nil // the task reports it
+	}
+	l.Dial = host.Dial
+	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+	cause := findProhibition(ctx, l, "//"+net.JoinHostPort(u.Hostname(), port))
+	// Without these words of sshd, as on the operator's ControlMaster, the port may just be closed for now.
+	if cause == nil || !strings.Contains(cause.Error(), "administratively prohibited") {
+		return nil
+	}
+	return engine.Definite(fmt.Errorf("%w. Allow that address in sshd, connect from this machine, or use a task exec on the host", cause))
+}
+
 // findProhibition returns the error of a connection to the endpoint if the cause is a lack of forwarding.
 func findProhibition(ctx context.Context, l engine.Look, endpoint string) error {
-	ctx, cancel := context.WithTimeout(ctx, visibleTimeout)
-	defer cancel()
-	c, err := l.Dial(ctx, addressOf(endpoint))
+	c, isSilent, err := connect.Within(ctx, visibleTimeout, l.Dial, addressOf(endpoint))
 	if err == nil {
 		_ = c.Close() // nothing was sent
 	}
-	if ctx.Err() != nil {
+	if isSilent {
 		err = ExplainTimeout(l, endpoint, err)
 	}
 	if errors.Is(err, conn.ErrNoForwarding) {

@@ -2,6 +2,7 @@ package gather
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"net/url"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // Each member is asked through its own host, which shows nothing of the network. This file tries connections
@@ -83,7 +85,7 @@ func (n *network) try(ctx context.Context, i int) (found facts.Reach) {
 	l.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return from.Dial(ctx, address)
+		return from.Dial(route.WithoutRelay(ctx), address)
 	}
 	accepts := lists.MapParallel(urls, func(u string) bool { return etcd.Accepts(ctx, l, u) })
 	mayDial := sync.OnceValue(func() bool { // at its own URLs
@@ -111,20 +113,33 @@ func hasVisitor(p *proc.Process, url string) bool {
 // dialMembers connects from a host to its own URLs, and to the peer URLs of the other hosts. It returns an own
 // address that accepts connections, and the other hosts that accept none.
 func dialMembers(ctx context.Context, r conn.Reader, unit string, hosts []engine.HostSpec, timeout time.Duration) (listening string, unreached []string) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	accepting := lists.MapParallel(hosts, func(h engine.HostSpec) string {
+	type result struct {
+		address   string
+		isUntried bool
+	}
+	results := lists.MapParallel(hosts, func(h engine.HostSpec) (found result) {
 		urls := h.Member.PeerURLs
 		if h.Name == r.Name() {
 			urls = inspect.URLsOnHost(unit, slices.Concat(urls, listDirectClientURLs(h, hosts)))
 		}
-		address, _, _ := inspect.FindListener(ctx, r.Dial, urls, timeout) // only a plan gets an error
-		return address
+		dial := func(ctx context.Context, address string) (net.Conn, error) {
+			c, err := r.Dial(ctx, address)
+			found.isUntried = errors.Is(err, conn.ErrNoForwarding)
+			return c, err
+		}
+		for _, u := range urls {
+			var isSilent bool
+			found.address, isSilent, _ = inspect.FindListener(ctx, dial, []string{u}, timeout) // only a plan gets an error
+			if found.address != "" || isSilent {
+				break
+			}
+		}
+		return found
 	})
 	for i, h := range hosts {
 		if h.Name == r.Name() {
-			listening = accepting[i]
-		} else if accepting[i] == "" {
+			listening = results[i].address
+		} else if results[i].address == "" && !results[i].isUntried {
 			unreached = append(unreached, h.Name)
 		}
 	}

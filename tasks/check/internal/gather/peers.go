@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // peerTimeout limits all attempts of TryPeers, which run side by side.
@@ -23,6 +25,15 @@ const peerTimeout = 3 * dialTimeout
 
 // TryPeers connects from each of these hosts to the peer URLs of all of them. urls has the URLs by host.
 func (g *Reading) TryPeers(ctx context.Context, urls map[string][]string) {
+	var probes []facts.PeerProbe
+	route.Reread(ctx, g.look, func() bool {
+		probes = g.tryPeersOnce(ctx, urls)
+		return false // any result may be due to the lost time
+	})
+	g.Facts.PeerProbes = append(g.Facts.PeerProbes, probes...)
+}
+
+func (g *Reading) tryPeersOnce(ctx context.Context, urls map[string][]string) []facts.PeerProbe {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	hosts := lists.Filter(g.hosts, func(h *hostReader) bool { return len(urls[h.Name]) > 0 })
@@ -35,9 +46,7 @@ func (g *Reading) TryPeers(ctx context.Context, urls map[string][]string) {
 		}
 		return tryPeersFrom(ctx, from.reader, probes, g.Facts.Now)
 	})
-	for _, probes := range byHost {
-		g.Facts.PeerProbes = append(g.Facts.PeerProbes, probes...)
-	}
+	return slices.Concat(byHost...)
 }
 
 // peerAnswer is what one connection has shown.
@@ -138,7 +147,7 @@ var dialErrors = []struct {
 }
 
 func classifyDial(err error) facts.PeerResult {
-	if errors.Is(err, conn.ErrUnreachable) { // the host that was to connect
+	if errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrNoForwarding) { // the host that was to connect
 		return facts.PeerUnknown
 	}
 	for _, known := range dialErrors {

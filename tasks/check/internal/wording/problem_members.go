@@ -30,7 +30,7 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 			"Check the network between this machine and the member's host.")
 	case diagnose.MemberWithoutRoute:
 		return say(fmt.Sprintf("Cannot determine whether member %s serves: %s.", f.About, p.Member.Why),
-			"Allow forwarding in that sshd (AllowTcpForwarding, DisableForwarding, PermitOpen), then check again.")
+			"Allow forwarding in that sshd (AllowTcpForwarding, DisableForwarding, PermitOpen), or let that host run the etcdplay binary, then check again.")
 	case diagnose.MemberRefuses:
 		return say(fmt.Sprintf("Cannot determine whether member %s serves: %s.", f.About, p.Member.Why),
 			"Correct the certificates or the credentials, then check again.")

@@ -22,6 +22,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/route"
 )
 
 // errProxy is for etcd's gRPC proxy, which makes up a member list that names no cluster.
@@ -132,7 +133,13 @@ func listingFrom(s listAnswer) Listing {
 func (a *Cluster) ReadList(ctx context.Context) (Listing, error) {
 	a.AwaitHosts(ctx)
 	for wait := a.ReadTimeout; ; wait = 2 * a.ReadTimeout {
-		l, alive, err := a.readListOnce(ctx, wait)
+		var l Listing
+		var alive int
+		var err error
+		route.Reread(ctx, a.Look, func() bool {
+			l, alive, err = a.readListOnce(ctx, wait)
+			return err == nil && l.Linear
+		})
 		if err != nil {
 			return Listing{}, err
 		}
@@ -265,20 +272,29 @@ func ListMembers(ctx context.Context, l engine.Look, endpoints []string) (world.
 		return world.Cluster{}, err
 	}
 	a.AwaitHosts(ctx)
+	var c world.Cluster
+	route.Reread(ctx, l, func() bool {
+		c, err = a.listMembersOnce(ctx)
+		return err == nil
+	})
+	return c, err
+}
+
+func (a *Cluster) listMembersOnce(ctx context.Context) (world.Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
 	var heard listAnswers
 	for s := range a.askForLists(ctx) {
 		switch heard.add(s); {
 		case s.err == nil && s.linear:
-			return listingFrom(s).Cluster(l.Cluster), nil
+			return listingFrom(s).Cluster(a.Look.Cluster), nil
 		case s.err == nil && len(heard.lists) == 1:
 			defer time.AfterFunc(agreementTime, cancel).Stop()
 		}
 	}
 	if len(heard.lists) > 0 {
 		if best := heard.findBest(heard.lists[0].response.Header.ClusterId, ""); best != nil {
-			return listingFrom(*best).Cluster(l.Cluster), nil
+			return listingFrom(*best).Cluster(a.Look.Cluster), nil
 		}
 	}
 	return world.Cluster{}, noAnswerError(a.Endpoints, heard.errs)

@@ -124,9 +124,18 @@ func (a *Cluster) recallOrSurvey(ctx context.Context) surveyed {
 	if url := a.versionAt; url != "" {
 		go a.versions.read(ctx, *a, url)
 	}
-	once, began := a.Searching().beginRound(), time.Now()
-	once.Reads = &quorumReads{}
-	s := once.surveyOnce(ctx)
+	var once *Cluster
+	var began time.Time
+	var s surveyed
+	route.Reread(ctx, a.Look, func() bool {
+		once, began = a.Searching().beginRound(), time.Now()
+		once.Reads = &quorumReads{}
+		s = once.surveyOnce(ctx)
+		return route.IsComplete(s.cluster)
+	})
+	if s.cluster.Known {
+		route.AdmitMembers(a.Look, s.cluster.Members)
+	}
 	once.round.End(ctx)
 	s.cluster.Abridged = once.round.HasSkipped()
 	s.began, s.versions = began, a.versions
