@@ -37,14 +37,14 @@ func connectionFields(kind string) []field {
 		return []field{{name: "dir", ty: cty.String, required: true, check: checkLocalPath, doc: "The directory of the sandbox, absolute or relative to the inventory. It contains a directory hosts/NAME for each host."}}
 	}
 	return append([]field{
-		{name: "user", ty: cty.String, check: checkUser, def: "from the SSH configuration", doc: "The user to log in as."},
+		{name: "user", ty: cty.String, check: checkLogin, def: "from the SSH configuration", doc: `The user to log in as. It may be a domain user, such as "admin@corp.example" or "CORP\\admin".`},
 		{name: "port", ty: cty.Number, def: "from the SSH configuration, or 22", doc: "The port of the SSH server on the host."},
 		{name: "identity_files", ty: cty.List(cty.String), check: checkLocalPath, def: "from the SSH configuration, and the keys in the SSH agent", doc: "Files with private keys. Paths are absolute, begin with ~/, or are relative to the inventory."},
 		{name: "known_hosts", ty: cty.String, check: checkLocalPath, def: "from the SSH configuration", doc: "The known_hosts file, which contains the host keys."},
 		{name: "host_key_policy", ty: cty.String, enum: []string{"strict", "accept-new"}, def: "strict", doc: "What to do if the key of a host is not in known_hosts: strict refuses to connect, accept-new adds the key. If a known key has changed, the connection is always refused."},
 		{name: "proxy_jump", ty: cty.String, check: checkJump, def: "from the SSH configuration", doc: "The jump hosts to connect through, as [user@]host[:port], separated by commas."},
 		{name: "transport", ty: cty.String, enum: []string{"native", "openssh"}, def: "native", doc: "The SSH client: native for the built-in client, or openssh for the system's ssh binary. " +
-			"Use openssh if the built-in client does not support your login method."},
+			"Use openssh if the built-in client does not support your login method, or to use an open ControlMaster for a second factor."},
 		{name: "connect_timeout", ty: cty.String, kind: engine.Duration, def: "10s", doc: "How long to wait for a connection."},
 		{name: "keepalive", ty: cty.String, kind: engine.Duration, def: "15s", doc: "After this time without data from the host, etcdplay checks whether the host still answers. After three times as long, the connection counts as lost."},
 		{name: "reconnect", ty: cty.String, kind: engine.Duration, def: "1m", doc: "How long to try to reconnect after a lost connection, to find out whether a change was made. After that the run ends; etcdplay resume checks it again."},
@@ -151,7 +151,19 @@ func checkUser(s string) string {
 	return quoted(s) + " is not a valid user or group name."
 }
 
-var jumpForm = lazyregexp.New(`^([A-Za-z0-9_][A-Za-z0-9_.-]*@)?[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*$`)
+// loginName matches an SSH user, who may belong to a domain: admin@corp.example, CORP\admin or CORP+admin.
+const loginName = `\w[\w.@+-]*(\\\w[\w.@+-]*)?`
+
+var loginForm = lazyregexp.New(`^` + loginName + `$`)
+
+func checkLogin(s string) string {
+	if loginForm.MatchString(s) {
+		return ""
+	}
+	return checkUser(s)
+}
+
+var jumpForm = lazyregexp.New(`^(` + loginName + `@)?[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*$`)
 
 // checkJump accepts the syntax of ProxyJump in OpenSSH: [user@]host[:port],
 // separated by commas.

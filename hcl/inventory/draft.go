@@ -26,6 +26,7 @@ type Draft struct {
 	Identities []string // files with keys for that; none means what ssh's own configuration says
 	Sandbox    string   // the folder of the sandbox that has the hosts; "" if they are reached by SSH
 	Port       int      // of sshd; 0 means what ssh's own configuration says
+	Transport  string   // the SSH client; "" means the built-in one
 	// SudoPasswordEnv is the variable with the password for sudo; "" if it needs none.
 	SudoPasswordEnv string
 	Members         []engine.MemberSpec
@@ -177,6 +178,7 @@ func (d Draft) header() string {
 	}
 	b.WriteString("connection \"ssh\" {\n")
 	writeAttribute(&b, "user", d.User)
+	writeAttribute(&b, "transport", d.Transport)
 	if d.Port != 0 {
 		fmt.Fprintf(&b, "port = %d\n", d.Port)
 	}

@@ -24,7 +24,11 @@ func (r *Runner) runProcess(ctx context.Context, job Job, mirror func([]byte) er
 		cmd.Dir = job.Spec.Dir
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no Ctrl-C reaches it, and it asks for no passphrase
-	stdin, err := cmd.StdinPipe()
+	var stdin io.WriteCloser
+	err = r.sudoAnswers.ShareWith(cmd, r.StateDir)
+	if err == nil {
+		stdin, err = cmd.StdinPipe()
+	}
 	if err == nil {
 		err = cmd.Start()
 	}

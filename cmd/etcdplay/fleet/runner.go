@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -33,9 +34,10 @@ type Runner struct {
 	Machine
 	Env []string
 
-	mu        sync.Mutex
-	suffix    uint16   // of the last run's ID
-	processes sync.Map // has each *os.Process that runs, for Interrupt
+	mu          sync.Mutex
+	suffix      uint16          // of the last run's ID
+	processes   sync.Map        // has each *os.Process that runs, for Interrupt
+	sudoAnswers ssh.SudoAnswers // of all jobs, so that each cluster does not try a wrong password again
 }
 
 // Keeper records a job, so that another process can continue it. Its functions may be nil.

@@ -37,9 +37,13 @@ type Config struct {
 	Become string // "none" (also if empty) or "sudo"
 
 	// BecomePassword returns the password for sudo; nil means that there is none. It
-	// is called each time that sudo asks, also by several goroutines at once. The
+	// is called each time that sudo needs it, also by several goroutines at once. The
 	// result is overwritten after use.
 	BecomePassword func(ctx context.Context) ([]byte, error)
+
+	// SudoAnswers limits how often a wrong password is sent. All connections of a command should
+	// have the same; nil means that only those with the same Shared do.
+	SudoAnswers *SudoAnswers
 
 	// AskPassphrase returns the passphrase of an encrypted private key; nil means
 	// that such a key cannot be used. The result is overwritten after use.
@@ -56,15 +60,21 @@ type Config struct {
 }
 
 var (
-	userPattern = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
+	userPattern = lazyregexp.New(`^\w[\w.@+-]*(\\\w[\w.@+-]*)?$`)
 	hostPattern = lazyregexp.New(`^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?$`)
 )
+
+// userRule describes userPattern.
+const userRule = `it may contain letters, digits and _, after the first character also . @ + and -, and one backslash as in CORP\admin`
+
+// escapeUser returns a user name as a shell or sudoers has to read it. Of userPattern, only the backslash is special there.
+func escapeUser(name string) string { return strings.ReplaceAll(name, `\`, `\\`) }
 
 // checkNames refuses names that a program could read as an option or as shell
 // syntax.
 func checkNames(user, address string) error {
 	if !userPattern.MatchString(user) {
-		return fmt.Errorf("user name %q is not valid: it may contain letters, digits, '.', '_' and '-', and must not begin with '-' or '.'", user)
+		return fmt.Errorf("user name %q is not valid: %s", user, userRule)
 	}
 	if net.ParseIP(address) == nil && !hostPattern.MatchString(address) {
 		return fmt.Errorf("host %q is neither a host name nor an IP address", address)
@@ -99,6 +109,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Shared == nil {
 		c.Shared = new(Shared)
 	}
+	c.SudoAnswers = cmp.Or(c.SudoAnswers, &c.Shared.sudoAnswers)
 	return c, nil
 }
 

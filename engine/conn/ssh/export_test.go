@@ -89,3 +89,6 @@ func Script(ctx context.Context, h *Host, script string) (string, error) {
 
 // StartSpareShells is startSpareShells, for tests.
 func StartSpareShells(h *Host) { h.startSpareShells() }
+
+// AcceptanceLasts is acceptanceLasts, for tests.
+const AcceptanceLasts = acceptanceLasts

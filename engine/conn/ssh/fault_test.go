@@ -26,8 +26,8 @@ func openFaultyHost(t *testing.T) (*ssh.Host, *proxy) {
 	return openProxied(t, startServer(t))
 }
 
-// openProxied is the server's host behind a proxy that cuts.
-func openProxied(t *testing.T, s *server) (*ssh.Host, *proxy) {
+// startProxied starts a proxy that cuts, and returns how the server is reached through it.
+func startProxied(t *testing.T, s *server) (*proxy, ssh.Config) {
 	t.Helper()
 	p := startProxy(t, s.addr)
 	c := s.config()
@@ -38,6 +38,13 @@ func openProxied(t *testing.T, s *server) (*ssh.Host, *proxy) {
 	c.Port = p.port
 	c.KnownHosts = []string{filepath.Join(t.TempDir(), "known_hosts")}
 	writeFile(t, c.KnownHosts[0], strings.ReplaceAll(string(known), fmt.Sprint(s.port), fmt.Sprint(p.port)))
+	return p, c
+}
+
+// openProxied is the server's host behind a proxy that cuts.
+func openProxied(t *testing.T, s *server) (*ssh.Host, *proxy) {
+	t.Helper()
+	p, c := startProxied(t, s)
 	h := open(t, c)
 	if err := h.Connect(t.Context()); err != nil {
 		t.Fatal(err)

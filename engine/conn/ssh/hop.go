@@ -137,7 +137,9 @@ func (h *hop) applySettings(s settings, name string) {
 	expand := h.tokens(name).Replace
 	file := func(value string) string { return expandHome(expandVariables(expand(value))) }
 	if command := s.first("proxycommand"); command != "none" {
-		h.proxyCommand = expand(command)
+		forShell := *h
+		forShell.user = escapeUser(h.user)
+		h.proxyCommand = forShell.tokens(name).Replace(command)
 	}
 	if files := s["identityfile"]; !isDefaultIdentities(files) {
 		h.identities = lists.Map(files, file)

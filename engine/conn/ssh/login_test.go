@@ -265,7 +265,7 @@ Host *
 // TestNames refuses users and hosts that could mean something else.
 func TestNames(t *testing.T) {
 	for _, transport := range []string{"native", "openssh"} {
-		for _, bad := range []string{"-oProxyCommand=x", "a b", "a;b", "$(id)", "a\nb", "`id`", "a/b", "a'b", "a@b"} {
+		for _, bad := range []string{"-oProxyCommand=x", "a b", "a;b", "$(id)", "a\nb", "`id`", "a/b", "a'b", "@b", "a@$(id)", `a\`, `a\;b`, "a%h", "a,b"} {
 			if _, err := ssh.Open(ssh.Config{Address: bad, User: "u", Transport: transport}); err == nil {
 				t.Errorf("host %q was accepted", bad)
 			}

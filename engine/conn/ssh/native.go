@@ -18,6 +18,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
+// These end the errors about logins that the system's ssh may be able to make.
+const (
+	useOpenSSH  = `write transport = "openssh" in the connection (without an inventory, pass --transport openssh)`
+	otherLogins = "if the host needs a second factor, open a ControlMaster with ssh, and " + useOpenSSH
+)
+
 // native is the transport that uses golang.org/x/crypto/ssh.
 type native struct {
 	config   Config
@@ -202,6 +208,9 @@ func (n *native) dialHop(ctx context.Context, before []*ssh.Client, h hop) (net.
 		c, err = startProxyCommand(h.proxyCommand, h.addr())
 	case len(before) == 0:
 		c, err = new(net.Dialer).DialContext(limited, "tcp", h.addr())
+		if err == nil {
+			n.config.Shared.peers.Store(h.addr(), c.RemoteAddr().String())
+		}
 	default:
 		c, err = before[len(before)-1].DialContext(limited, "tcp", h.addr())
 	}
@@ -222,7 +231,7 @@ func (n *native) handshake(ctx context.Context, c *monitoredConn, h hop) (*ssh.C
 	algorithms := checker.requestedAlgorithms()
 	keys, err := n.config.loginKeys(ctx, h)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", conn.ErrRefused, err)
+		return nil, fmt.Errorf("%w: %w; %s", conn.ErrRefused, err, otherLogins)
 	}
 	defer keys.close()
 
@@ -275,15 +284,15 @@ func handshakeError(ctx context.Context, h hop, err, keyErr error, keyAccepted b
 	case keyErr != nil:
 		return keyErr
 	case errors.As(err, &negotiation) && negotiation.What != "host key":
-		return fmt.Errorf(`%w: the built-in SSH client has no algorithm for the %s that %s offers (%s); write transport = "openssh" in the connection`,
-			conn.ErrRefused, negotiation.What, h.addr(), strings.Join(negotiation.RequestedAlgorithms, ", "))
+		return fmt.Errorf(`%w: the built-in SSH client has no algorithm for the %s that %s offers (%s); %s`,
+			conn.ErrRefused, negotiation.What, h.addr(), strings.Join(negotiation.RequestedAlgorithms, ", "), useOpenSSH)
 	case errors.As(err, &negotiation):
 		return fmt.Errorf("%w: %s has no host key of a type that known_hosts lists for it, or supports only weak algorithms: %s",
 			conn.ErrRefused, h.addr(), strings.TrimPrefix(err.Error(), "ssh: handshake failed: ssh: "))
 	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, &network):
 		return fmt.Errorf("%w: %s closed the connection or timed out: %w", conn.ErrUnreachable, h.addr(), err)
 	case keyAccepted:
-		return fmt.Errorf("%w: %s refused the login of user %s: %w%s", conn.ErrRefused, h.addr(), h.user, err, keys.whyUnusable())
+		return fmt.Errorf("%w: %s refused the login of user %s: %w%s; %s", conn.ErrRefused, h.addr(), h.user, err, keys.whyUnusable(), otherLogins)
 	}
 	return fmt.Errorf("%w: %s: %w", conn.ErrUnreachable, h.addr(), err)
 }

@@ -23,10 +23,11 @@ import (
 // openSSH is the transport that uses the system's ssh program, for logins that
 // require its full configuration, ProxyCommand, Kerberos or hardware keys. One master
 // process holds the connection; the others use it through a socket in a private
-// folder.
+// directory. A master that the operator has opened comes first; see openssh_borrowed.go.
 type openSSH struct {
 	config     Config
 	knownHosts []string // the files for the host and its jump hosts
+	target     hop
 	attempts   *attempts
 
 	life context.Context // ends at close, which must not wait for a login to a lost host
@@ -37,12 +38,13 @@ type openSSH struct {
 	dir          string    // private; empty before the first connection
 	master       *exec.Cmd // nil if there is none
 	masterEnded  chan struct{}
-	masterLog    *lockedBuffer // the end of the master's stderr
+	masterLog    *lockedBuffer   // the end of the master's stderr
+	borrowed     *borrowedMaster // nil unless it is used in place of master
 	closed       bool
 }
 
 func newOpenSSH(c Config, hops []hop) *openSSH {
-	o := &openSSH{config: c, attempts: newAttempts(c.Shared, hops), connectToken: make(chan struct{}, 1)}
+	o := &openSSH{config: c, target: hops[len(hops)-1], attempts: newAttempts(c.Shared, hops), connectToken: make(chan struct{}, 1)}
 	for _, h := range slices.Backward(hops) {
 		o.knownHosts = append(o.knownHosts, h.knownHosts...)
 	}
@@ -74,6 +76,9 @@ func (o *openSSH) ensureMaster(ctx context.Context) error {
 	if o.closed {
 		return net.ErrClosed
 	}
+	if o.keepsBorrowed() {
+		return nil
+	}
 	if o.master != nil {
 		select {
 		case <-o.masterEnded:
@@ -92,7 +97,7 @@ func (o *openSSH) ensureMaster(ctx context.Context) error {
 	if err := os.WriteFile(filepath.Join(o.dir, "config"), []byte(o.clientConfig()), 0o600); err != nil {
 		return err
 	}
-	return o.attempts.make(ctx, func() error { return o.startMaster(ctx) })
+	return o.attempts.make(ctx, func() error { return o.connect(ctx) })
 }
 
 func (o *openSSH) startMaster(ctx context.Context) error {
@@ -111,12 +116,16 @@ func (o *openSSH) startMaster(ctx context.Context) error {
 	return o.waitForMaster(ctx)
 }
 
+var errSSHTimeout = fmt.Errorf("%w: the system's ssh timed out", conn.ErrUnreachable)
+
+func (o *openSSH) loginTimeout() time.Duration { return o.config.ConnectTimeout + 5*time.Second }
+
 // waitForMaster waits until the master has connected, which it shows by its socket.
 func (o *openSSH) waitForMaster(ctx context.Context) error {
-	limit := time.After(o.config.ConnectTimeout + 5*time.Second)
+	limit := time.After(o.loginTimeout())
 	for {
 		if _, err := os.Stat(filepath.Join(o.dir, "master")); err == nil {
-			if err := o.checkShownKey(); err != nil {
+			if err := o.checkShownKey(o.masterLog.String()); err != nil {
 				o.stopMaster()
 				return err
 			}
@@ -134,16 +143,19 @@ func (o *openSSH) waitForMaster(ctx context.Context) error {
 			return net.ErrClosed
 		case <-limit:
 			o.stopMaster()
-			return fmt.Errorf("%w: the system's ssh timed out", conn.ErrUnreachable)
+			return errSSHTimeout
 		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }
 
-// checkShownKey records the host key that ssh has accepted. It refuses the key if an
+// checkShownKey records the address and the host key in the log of ssh. It refuses the key if an
 // earlier process of the run recorded another one.
-func (o *openSSH) checkShownKey() error {
-	keys := shownKeyPattern.FindAllStringSubmatch(o.masterLog.String(), -1)
+func (o *openSSH) checkShownKey(log string) error {
+	if peer := peerPattern.FindStringSubmatch(log); peer != nil {
+		o.config.Shared.peers.Store(net.JoinHostPort(peer[1], peer[3]), net.JoinHostPort(peer[2], peer[3]))
+	}
+	keys := shownKeyPattern.FindAllStringSubmatch(log, -1)
 	if len(keys) == 0 {
 		return nil
 	}
@@ -164,9 +176,7 @@ func (o *openSSH) startSSH(ctx context.Context, more []string, line ...string) (
 	if err := o.ensureMaster(ctx); err != nil {
 		return nil, err
 	}
-	// The connection exists, so no configuration is read. ProxyCommand=false: without the
-	// master, the process must not connect by itself.
-	args := []string{"-F", "none", "-T", "-o", "BatchMode=yes", "-o", "ControlMaster=no", "-o", "ProxyCommand=false", "-o", "ControlPath=" + filepath.Join(o.dir, "master")}
+	args, use := o.chooseMaster()
 	cmd := lastingCommand("ssh", slices.Concat(args, more, []string{"--", o.config.Address}, line)...)
 	// The client of a master catches those signals even if they are ignored. It needs no terminal.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -193,12 +203,37 @@ func (o *openSSH) startSSH(ctx context.Context, more []string, line ...string) (
 		return nil, fmt.Errorf("start the system's ssh: %w", err)
 	}
 	go func() { _ = cmd.Wait() }() // its streams show how it ended
-	return &remoteProcess{stdin: in, stdout: out, stderr: stderr, close: func() error {
+	end := func() error {
 		in.Close()
 		_ = cmd.Process.Kill() // it may have ended by itself
 		out.Close()
 		return stderr.Close()
+	}
+	stop := context.AfterFunc(use, func() { _ = end() }) // an error means that it is closed already
+	return &remoteProcess{stdin: in, stdout: out, stderr: stderr, close: func() error {
+		stop()
+		return end()
 	}}, nil
+}
+
+// chooseMaster returns the options with which ssh uses the current master, and a context that ends with that use.
+func (o *openSSH) chooseMaster() ([]string, context.Context) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.borrowed != nil {
+		return o.borrowed.options, o.borrowed.use
+	}
+	return clientOptions(filepath.Join(o.dir, "master")), o.life
+}
+
+// ownLog returns the log of etcdplay's own master; nil if the operator's master is used.
+func (o *openSSH) ownLog() *lockedBuffer {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.borrowed != nil {
+		return nil
+	}
+	return o.masterLog
 }
 
 func (o *openSSH) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -214,7 +249,11 @@ func (o *openSSH) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	if refusal != "" {
 		p.Close()
-		switch reason := o.awaitOpenFailure(ctx, addr); {
+		log := o.ownLog()
+		if log == nil {
+			return nil, explainBorrowedRefusal(addr)
+		}
+		switch reason := awaitOpenFailure(ctx, log, addr); {
 		case strings.HasPrefix(reason, "administratively prohibited"):
 			return nil, fmt.Errorf("%s: %w: %s", addr, conn.ErrNoForwarding, reason)
 		case reason == "connect failed: Connection refused":
@@ -229,10 +268,7 @@ func (o *openSSH) dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // awaitOpenFailure returns sshd's reason for the last failed connection to addr, or "". Only the master learns that
 // reason, and its log may arrive a moment after the failure.
-func (o *openSSH) awaitOpenFailure(ctx context.Context, addr string) string {
-	o.mu.Lock()
-	log := o.masterLog
-	o.mu.Unlock()
+func awaitOpenFailure(ctx context.Context, log *lockedBuffer, addr string) string {
 	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
 	for {

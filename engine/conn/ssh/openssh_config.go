@@ -46,19 +46,37 @@ func quoteFiles(files ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// masterArgs returns the arguments of the ssh that connects.
+// clientOptions returns the options of an ssh that uses a master. The connection exists, so no configuration is read.
+// ProxyCommand=false keeps the process from connecting by itself if the master is gone.
+func clientOptions(controlPath string) []string {
+	return []string{"-F", "none", "-T", "-o", "BatchMode=yes", "-o", "ControlMaster=no", "-o", "ProxyCommand=false", "-o", "ControlPath=" + controlPath}
+}
+
+// masterArgs returns the arguments of etcdplay's own master.
 func (o *openSSH) masterArgs() []string {
-	c := o.config
-	args := []string{
-		"-F", filepath.Join(o.dir, "config"), "-M", "-N", "-T",
-		"-o", "LogLevel=DEBUG1", "-o", "ControlPath=" + filepath.Join(o.dir, "master"), "-o", "ControlPersist=no",
+	return append(o.loginArgs(), "-M", "-N", "-o", "ControlPath="+filepath.Join(o.dir, "master"), "-o", "ControlPersist=no", "--", o.config.Address)
+}
+
+// escapeJumps returns jump hosts as the argument of -J. ssh passes the last one through a shell, the one before it
+// through two shells, and so on.
+func escapeJumps(list string) string {
+	escaped := ""
+	for jump := range strings.SplitAfterSeq(list, ",") {
+		escaped = escapeUser(escaped + jump)
 	}
+	return escaped
+}
+
+// loginArgs returns the options of an ssh that connects to the host.
+func (o *openSSH) loginArgs() []string {
+	c := o.config
+	args := []string{"-F", filepath.Join(o.dir, "config"), "-T", "-o", "LogLevel=DEBUG1"}
 	all := slices.Concat(certAlgorithms, plainAlgorithms)
 	if narrow := c.Shared.limitToExpected(all, c.addr()); len(narrow) < len(all) {
 		args = append(args, "-o", "HostKeyAlgorithms="+strings.Join(narrow, ","))
 	}
 	if c.ProxyJump != "" {
-		args = append(args, "-J", c.ProxyJump)
+		args = append(args, "-J", escapeJumps(c.ProxyJump))
 	}
 	if c.User != "" {
 		args = append(args, "-l", c.User)
@@ -66,5 +84,5 @@ func (o *openSSH) masterArgs() []string {
 	if c.Port != 0 {
 		args = append(args, "-p", strconv.Itoa(c.Port))
 	}
-	return append(args, "--", c.Address)
+	return args
 }

@@ -20,6 +20,12 @@ var (
 	offendingLinePattern = lazyregexp.New(`(?m)^Offending \S+ key in (\S+):(\d+)`)
 )
 
+// peerPattern matches the name, the IP address and the port to which ssh connects.
+var peerPattern = lazyregexp.New(`(?m)^debug1: Connecting to (\S+) \[(\S+)\] port (\d+)\.\s+(?:debug1: fd .*\s+)?debug1: Connection established`)
+
+// interactivePattern matches the refusal of a host that would have asked a question.
+var interactivePattern = lazyregexp.New(`Permission denied \([^)]*(keyboard-interactive|password)`)
+
 // droppedPattern matches the end of a connection to an address, and not to another ssh.
 var droppedPattern = lazyregexp.New(`Connection (closed|reset) by [0-9a-f.:]+ port`)
 
@@ -41,6 +47,9 @@ func masterError(knownHosts, said string) error {
 		if strings.Contains(text, refusal) {
 			kind = conn.ErrRefused
 		}
+	}
+	if interactivePattern.MatchString(text) {
+		text += " If the host needs a second factor, set ControlMaster, ControlPath and ControlPersist in ~/.ssh/config, and log in with ssh first"
 	}
 	err := fmt.Errorf("%w: ssh: %s", kind, text)
 	if kind == conn.ErrUnreachable && droppedPattern.MatchString(text) {

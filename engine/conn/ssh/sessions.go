@@ -5,21 +5,44 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
+
+// sessionRefused is how the system's ssh reports errNoSession.
+const sessionRefused = "Session open refused by peer"
 
 // errNoSession says that the server refused to open another session on a connection. It
 // wraps conn.ErrRefused.
 var errNoSession = fmt.Errorf("%w: the host's sshd refuses to open a session: its MaxSessions has to be at least 1, see sshd_config", conn.ErrRefused)
 
 // startShell starts the command line, writes first to its stdin and waits for the
-// mark. If prompt is not empty, it answers that prompt with the password for sudo.
+// mark. If prompt is not nil, it answers that prompt with the password for sudo.
 //
 // A server may allow fewer sessions on a connection than are needed at the same time. To
 // wait for another one could take as long as a program runs, so there are as many
 // connections as it takes.
-func (h *Host) startShell(ctx context.Context, line, first, mark, prompt string) (*shell, error) {
+//
+// With a second factor, the operator's master is the only connection. An idle shell then has to make room.
+func (h *Host) startShell(ctx context.Context, line, first, mark string, prompt *passwordPrompt) (*shell, error) {
+	limit := time.Now().Add(h.config.ConnectTimeout)
+	for {
+		s, err := h.startShellOnAny(ctx, line, first, mark, prompt)
+		if !errors.Is(err, errMasterFull) || time.Now().After(limit) {
+			return s, err
+		}
+		if idle, _, _ := h.takeIdleShell(); idle != nil { // the next attempt reports a closed host
+			idle.close()
+		}
+		if pause(ctx, 100*time.Millisecond, nil) != nil {
+			return nil, err
+		}
+	}
+}
+
+// startShellOnAny starts the shell on the first connection that allows another session.
+func (h *Host) startShellOnAny(ctx context.Context, line, first, mark string, prompt *passwordPrompt) (*shell, error) {
 	for i := 0; ; i++ {
 		c := h.sessionConnection(i)
 		s, err := h.startShellOn(ctx, c.transport, line, first, mark, prompt)

@@ -25,6 +25,8 @@ type Shared struct {
 	hostBlocks   map[string]*hostBlocks              // by the arguments of ssh -G
 	settled      map[string]func() (settings, error) // by these and hostBlocks.group
 	routes       sync.Map                            // *route by the jump hosts
+	peers        sync.Map                            // the IP address and port at which a host:port was reached directly
+	sudoAnswers  SudoAnswers                         // for connections whose Config has none
 	promptMu     sync.Mutex                          // held while a passphrase is asked for, so that there is one prompt at a time
 }
 
@@ -80,6 +82,14 @@ func (s *Shared) limitToExpected(algorithms []string, addr string) []string {
 		return algorithms
 	}
 	return fit
+}
+
+// findPeer returns the IP address and port at which addr was reached, or addr if they are not known.
+func (s *Shared) findPeer(addr string) string {
+	if peer, ok := s.peers.Load(addr); ok {
+		return peer.(string)
+	}
+	return addr
 }
 
 // pinnedKey returns the key that was accepted for addr, or nil.

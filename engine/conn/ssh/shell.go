@@ -91,9 +91,9 @@ func (h *Host) openShellWith(ctx context.Context, script string) (*shell, error)
 	script = "READY=" + mark + "\n" + script
 	switch {
 	case h.config.Become != "sudo":
-		return h.startShell(ctx, loginCommand(shellReading("", len(script))), script, mark, "")
+		return h.startShell(ctx, loginCommand(shellReading("", len(script))), script, mark, nil)
 	case !h.sudoPassword.Load():
-		s, err := h.startShell(ctx, loginCommand("sudo -n -- "+shellReading("", len(script))), script, mark, "")
+		s, err := h.startShell(ctx, loginCommand("sudo -n -- "+shellReading("", len(script))), script, mark, nil)
 		refused, ok := errors.AsType[*sudoError](err)
 		if !ok {
 			return s, err
@@ -102,10 +102,7 @@ func (h *Host) openShellWith(ctx context.Context, script string) (*shell, error)
 			return nil, refused
 		}
 	}
-	ready, prompt := newMark(), newMark()
-	// Not -S, which the env of uutils takes for its own option.
-	program := "sudo --stdin -k -p " + prompt + " -- " + shellReading("echo; echo "+ready+" ready; ", len(script))
-	s, err := h.startShell(ctx, loginCommand(program), "", ready, prompt)
+	s, err := h.startWithPassword(ctx, len(script))
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +116,7 @@ func (h *Host) openShellWith(ctx context.Context, script string) (*shell, error)
 }
 
 // startShellOn is startShell with one transport.
-func (h *Host) startShellOn(ctx context.Context, t transport, line, first, mark, prompt string) (*shell, error) {
+func (h *Host) startShellOn(ctx context.Context, t transport, line, first, mark string, prompt *passwordPrompt) (*shell, error) {
 	ctx, cancel := context.WithTimeout(ctx, h.config.ConnectTimeout+h.shellTimeout())
 	defer cancel()
 	st, err := t.startCommand(ctx, line)
@@ -131,8 +128,8 @@ func (h *Host) startShellOn(ctx context.Context, t transport, line, first, mark,
 	refused := make(chan error, 1)
 	var errs io.Reader = st.stderr
 	s.stderr.expectAnswer(newMark(), 4096) // this mark never comes: stderr is kept for an error message
-	if prompt != "" {
-		errs = &promptReader{Reader: st.stderr, prompt: []byte(prompt), sendAnswer: func() error { return h.sendPassword(ctx, st.stdin) }, refuse: func(err error) {
+	if prompt != nil {
+		errs = &promptReader{Reader: st.stderr, prompt: []byte(prompt.text), sendAnswer: func() error { return prompt.send(st.stdin) }, refuse: func(err error) {
 			refused <- err
 			s.close()
 		}}
@@ -158,7 +155,7 @@ func (h *Host) startShellOn(ctx context.Context, t transport, line, first, mark,
 // shellTimeout is how long a shell may take to start after the connection was made.
 func (h *Host) shellTimeout() time.Duration {
 	if h.config.BecomePassword != nil {
-		return 2 * time.Minute // a person may have to type the password
+		return 2 * time.Minute // PAM may wait for a directory server, or for a person's approval
 	}
 	return h.config.ConnectTimeout
 }
@@ -181,7 +178,7 @@ func (s *shell) waitUntilReady(ctx context.Context) error {
 	}
 	s.close()
 	message := strings.TrimSpace(string(s.stderr.received()))
-	if strings.Contains(message, "Session open refused by peer") { // says the system's ssh
+	if strings.Contains(message, sessionRefused) {
 		return errNoSession
 	}
 	if sudoMessage.MatchString(message) {

@@ -34,7 +34,9 @@ type Host struct {
 	config        Config
 	addr          string // host:port by which its key is known
 	straight      bool   // see Straight
+	target        hop
 	transport     transport
+	openPrompts   atomic.Int32  // sudo processes that have not answered the password yet
 	sudoPassword  atomic.Bool   // sudo is known to ask for a password
 	printfBuiltin atomic.Bool   // printf is known to be a builtin of the host's shell
 	epoch         atomic.Uint64 // returned by the last Fence; zero means that changes are not fenced
@@ -72,13 +74,13 @@ func Open(c Config) (*Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("host %s: %w", c.Name, err)
 	}
-	h := &Host{config: c, addr: c.addr(), shellSlots: make(chan struct{}, maxShells)}
+	h := &Host{config: c, addr: c.addr(), target: hops[len(hops)-1], shellSlots: make(chan struct{}, maxShells)}
 	h.epoch.Store(c.Epoch)
 	h.straight = len(hops) == 1 && hops[0].proxyCommand == ""
 	if c.Transport == "openssh" {
 		h.newTransport = func() transport { return newOpenSSH(c, hops) }
 	} else {
-		h.addr = hops[len(hops)-1].addr()
+		h.addr = h.target.addr()
 		h.newTransport = func() transport { return newNative(c, hops) }
 	}
 	h.transport = h.newTransport()
@@ -130,6 +132,7 @@ func (h *Host) Close() error {
 	h.idleShells, h.doneEntries, h.closed = nil, nil, true
 	h.discardLateShells()
 	h.mu.Unlock()
+	h.awaitPrompts()
 	h.bus.Close()
 	if len(idle) > 0 && len(doneEntries) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

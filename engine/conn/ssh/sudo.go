@@ -2,7 +2,6 @@ package ssh
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -12,9 +11,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
-// sudoersUserPattern allows only names that have no other meaning in a sudoers file.
-var sudoersUserPattern = lazyregexp.New(`^\w[\w.@-]{0,255}$`)
-
 // Sudoers returns the sudoers lines for a host on which connections log in as this
 // user and become root. They allow one command, a shell, which reads all scripts
 // from the connection. With password, sudo asks for the password of the user.
@@ -22,10 +18,13 @@ var sudoersUserPattern = lazyregexp.New(`^\w[\w.@-]{0,255}$`)
 // The lines are for sudo and for sudo-rs, which compares arguments literally and refuses
 // the setting requiretty.
 func Sudoers(user string, password bool) (string, error) {
-	if !sudoersUserPattern.MatchString(user) || user == "ALL" {
-		return "", fmt.Errorf("%q is not a valid user name for sudoers: it may contain letters, digits and _, and after the first character also . @ and -", user)
+	if !userPattern.MatchString(user) || len(user) > 256 || user == "ALL" {
+		return "", fmt.Errorf("%q is not a valid user name for sudoers: %s", user, userRule)
 	}
-	if first := user[0]; first < 'a' && first != '_' { // aliases and keywords begin with a capital
+	switch first := user[0]; {
+	case strings.Contains(user, `\`):
+		user = escapeUser(user)
+	case first < 'a' && first != '_': // aliases and keywords begin with a capital
 		user = `"` + user + `"`
 	}
 	tag := "NOPASSWD: "
@@ -38,6 +37,8 @@ func Sudoers(user string, password bool) (string, error) {
 // sudoError says that sudo refused to run the shell. It wraps conn.ErrRefused.
 type sudoError struct{ stderr string }
 
+const shellNotAllowed = "sudo does not allow this user to run a shell: add what \"etcdplay sudoers USER\" prints to the host's sudoers"
+
 // sudoRefusals are the messages of sudo and of sudo-rs, by what they mean.
 var sudoRefusals = []struct {
 	pattern *lazyregexp.Regexp
@@ -47,40 +48,24 @@ var sudoRefusals = []struct {
 	{lazyregexp.New(`must have a tty`), "sudo requires a terminal: add \"Defaults:USER !requiretty\" to the host's sudoers"},
 	{lazyregexp.New(`(?i)incorrect (password|authentication) attempt`), "sudo: wrong password"},
 	{lazyregexp.New(`password is required|(?i)(authentication|interaction) is required|terminal is required`), "sudo requires a password: set become_password_env of the connection"},
-	{lazyregexp.New(`not in the sudoers file|not allowed to execute|may not run|I'm afraid I can't do that`), "sudo does not allow this user to run a shell: add what \"etcdplay sudoers USER\" prints to the host's sudoers"},
+	{lazyregexp.New(`not in the sudoers file|not allowed to execute|may not run|I'm afraid I can't do that`), shellNotAllowed},
 }
 
 // sudoMessage matches any message of sudo, also that of env if it does not find it.
 var sudoMessage = lazyregexp.New(`sudo(-rs)?:|sudoers|env: .*sudo`)
 
-func (e *sudoError) Error() string {
-	text := "sudo: " + strings.TrimPrefix(prose.LastLine(e.stderr), "sudo: ")
+func (e *sudoError) Error() string { return conn.ErrRefused.Error() + ": " + e.reason() }
+
+func (e *sudoError) reason() string {
 	for _, r := range sudoRefusals {
 		if r.pattern.MatchString(e.stderr) {
-			text = r.meaning
-			break
+			return r.meaning
 		}
 	}
-	return conn.ErrRefused.Error() + ": " + text
+	return "sudo: " + strings.TrimPrefix(prose.LastLine(e.stderr), "sudo: ")
 }
 
 func (e *sudoError) Unwrap() error { return conn.ErrRefused }
-
-// sendPassword writes the password for sudo to w.
-func (h *Host) sendPassword(ctx context.Context, w io.Writer) error {
-	password, err := h.config.BecomePassword(ctx)
-	if err != nil {
-		return err
-	}
-	if bytes.ContainsAny(password, "\n\x00") {
-		return fmt.Errorf("%w: the password for sudo contains a newline or a NUL byte", conn.ErrRefused)
-	}
-	line := append(bytes.Clone(password), '\n')
-	_, err = w.Write(line)
-	clear(line)
-	clear(password)
-	return err
-}
 
 // promptReader passes on what it reads and looks for a prompt in it. It has the first
 // prompt answered. A second one means that the password was wrong.
@@ -103,7 +88,7 @@ func (p *promptReader) Read(b []byte) (int, error) {
 		}
 		p.tail = p.tail[at+len(p.prompt):]
 		p.seen++
-		why := fmt.Errorf("%w: sudo: wrong password", conn.ErrRefused)
+		var why error = &sudoError{"wrong password"}
 		if p.seen == 1 {
 			why = p.sendAnswer()
 		}

@@ -47,6 +47,26 @@ while :; do
 done
 `
 
+// mountOver replaces a file for the server alone, which has its own mounts.
+func mountOver(t *testing.T, s *server, file, target string) {
+	t.Helper()
+	mount := conn.Command{Argv: []string{"mount", "--bind", file, target}}
+	if r, err := open(t, s.config()).Run(t.Context(), mount); err != nil || r.ExitCode != 0 {
+		t.Fatalf("mount: %v: %s", err, r.Stderr)
+	}
+}
+
+// replaceSudo returns an empty file that the server runs in place of sudo.
+func replaceSudo(t *testing.T, s *server) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "sudo")
+	if err := os.WriteFile(program, nil, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	mountOver(t, s, program, findProgram(t, "sudo"))
+	return program
+}
+
 // TestSudoRS tells the refusals of sudo-rs apart, and becomes root with its password.
 func TestSudoRS(t *testing.T) {
 	t.Parallel()
@@ -54,15 +74,7 @@ func TestSudoRS(t *testing.T) {
 		skipNotRoot(t)
 	}
 	s := startServer(t, "MaxSessions 1")
-	program := filepath.Join(t.TempDir(), "sudo")
-	if err := os.WriteFile(program, nil, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	// The server has its own mounts.
-	mount := conn.Command{Argv: []string{"mount", "--bind", program, findProgram(t, "sudo")}}
-	if r, err := open(t, s.config()).Run(t.Context(), mount); err != nil || r.ExitCode != 0 {
-		t.Fatalf("mount: %v: %s", err, r.Stderr)
-	}
+	program := replaceSudo(t, s)
 	for _, row := range []struct{ what, program, password, says string }{
 		{"the right password", sudoRS, "right", ""},
 		{"no password", sudoRS, "", "sudo requires a password: set become_password_env"},

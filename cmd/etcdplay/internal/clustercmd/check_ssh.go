@@ -40,7 +40,8 @@ func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at dis
 	}
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	draft := inventory.Draft{TLS: f.client.tls, Auth: f.client.auth, Identities: f.login.identities, SudoPasswordEnv: f.login.sudoPasswordEnv}
+	draft := inventory.Draft{TLS: f.client.tls, Auth: f.client.auth}
+	f.login.addTo(&draft)
 	d, err := discovery.Find(limited, &ui.Site, at, draft, checkPatience)
 	if err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 	case at != nil:
 		return targetOfHost(ctx, ui, f, *at)
 	case f.login.words() != nil:
-		return nil, exit.Usagef("With an inventory, set them in its connection block.", "--identity and --sudo-password-env are for an address that begins with ssh://.")
+		return nil, exit.Usagef("With an inventory, set them in its connection block.", "--transport, --identity and --sudo-password-env are for an address that begins with ssh://.")
 	}
 	if err := explainNoAddress(args); err != nil {
 		return nil, err

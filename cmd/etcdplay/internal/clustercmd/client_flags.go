@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
 // clientFlags say how to log in to the members of a cluster without an inventory.
@@ -69,11 +70,28 @@ type loginFlags struct {
 	identities      []string
 	sudoPasswordEnv string
 	unit            string
+	transport       string
+}
+
+func (l *loginFlags) setTransport(name string) error {
+	if name != "native" && name != "openssh" {
+		return errors.New("use native or openssh")
+	}
+	l.transport = name
+	return nil
+}
+
+// addTo makes a draft log in as the flags say.
+func (l loginFlags) addTo(d *inventory.Draft) {
+	d.Identities = l.identities
+	d.SudoPasswordEnv = l.sudoPasswordEnv
+	d.Transport = l.transport
 }
 
 func (l *loginFlags) addFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&l.identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
 	f.StringVar(&l.sudoPasswordEnv, "sudo-password-env", "", "environment `VARIABLE` with the password for sudo on the hosts")
+	f.Func("transport", "SSH `CLIENT`: native (default), or openssh for the system's ssh, which can use an open ControlMaster", l.setTransport)
 	f.StringVar(&l.unit, "unit", "", "with ssh://, the `UNIT` of the cluster, if the host has several")
 }
 
@@ -91,6 +109,9 @@ func checkIdentities(files []string) error {
 func (l loginFlags) words() (words []string) {
 	for _, file := range l.identities {
 		words = append(words, "--identity", file)
+	}
+	if l.transport != "" {
+		words = append(words, "--transport", l.transport)
 	}
 	if l.unit != "" {
 		words = append(words, "--unit", l.unit)

@@ -74,7 +74,7 @@ terminal, writing needs --yes.`,
 			if update.isWanted {
 				return updateInventory(ui, update)
 			}
-			d.Identities, d.SudoPasswordEnv = login.identities, login.sudoPasswordEnv
+			login.addTo(&d)
 			return printInventory(ui, append(args, endpoints...), login.unit, client, d, skip)
 		},
 	}

@@ -26,7 +26,7 @@ func parseHostAddress(args []string, unit string) (*discovery.Address, error) {
 
 // listLoginWords returns the flags that another init needs to log in to the hosts of a draft.
 func listLoginWords(d inventory.Draft) []string {
-	return loginFlags{identities: d.Identities, sudoPasswordEnv: d.SudoPasswordEnv}.words()
+	return loginFlags{identities: d.Identities, sudoPasswordEnv: d.SudoPasswordEnv, transport: d.Transport}.words()
 }
 
 // noteOthers says which etcd was chosen, if the first host has several clusters.

@@ -52,8 +52,8 @@ func ParseAddress(args []string) (*Address, error) {
 	if len(args) > 1 {
 		return nil, exit.Usagef("The other members are found from there.", "An SSH address must be the only address.")
 	}
-	u, err := url.Parse(args[0])
-	if err != nil { // it is not quoted, since it may have a password
+	u, err := url.Parse(strings.ReplaceAll(args[0], `\`, "%5C")) // for a user such as CORP\admin
+	if err != nil {                                              // it is not quoted, since it may have a password
 		return nil, exit.Usagef(sshHint, "The SSH address is not valid.")
 	}
 	if _, has := u.User.Password(); has {

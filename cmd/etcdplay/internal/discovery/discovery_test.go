@@ -10,6 +10,8 @@ import (
 
 func TestSSHAddress(t *testing.T) {
 	for text, want := range map[string]string{
+		"ssh://a@corp.test@n1":         "ssh://a@corp.test@n1",
+		`ssh://CORP\a@n1:22`:           `ssh://CORP\a@n1:22`,
 		"ssh://admin@node1":            "ssh://admin@node1",
 		"SSH://node1:2222/":            "ssh://node1:2222",
 		"ssh://admin@[fd00::1]":        "ssh://admin@[fd00::1]",
@@ -24,6 +26,23 @@ func TestSSHAddress(t *testing.T) {
 		a, err := ParseAddress(strings.Fields(text))
 		if err != nil && err.Error() != want || err == nil && a.String() != want {
 			t.Errorf("%s: got %v, %v, want %s", text, a, err, want)
+		}
+	}
+}
+
+// TestDomainUserInDraft also has the user in a jump host, as for a member that only the first host reaches.
+func TestDomainUserInDraft(t *testing.T) {
+	for _, user := range []string{"admin@corp.test", `CORP\nora`, "CORP+admin"} {
+		jump := Address{User: user, Host: "n1"}.target()
+		specs, err := listHosts(inventory.Draft{
+			User: user, Transport: "openssh", Routes: map[string]inventory.Route{"n2": {ProxyJump: jump}},
+			Members: []engine.MemberSpec{{Name: "n2", PeerURLs: []string{"http://n2:2380"}}},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := specs[0].Connection; c.User != user || c.ProxyJump != jump || c.Transport != "openssh" {
+			t.Errorf("%s: got %+v", user, c)
 		}
 	}
 }

@@ -57,6 +57,9 @@ func (r *recorder) takeBackup(ctx context.Context) error {
 	cmd := exec.CommandContext(ctx, self, r.arguments...)
 	recorded := l.Cluster.ID + " " + strings.Join(l.Cluster.Endpoints, " ")
 	cmd.Env = append(slices.Clone(r.ui.Site.Environ), "XDG_STATE_HOME="+home, operation.RecorderVariable+"="+recorded)
+	if err := r.ui.Site.SudoAnswers.ShareWith(cmd, home); err != nil {
+		return err
+	}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = stopPatience
 	if output, err := cmd.Output(); err != nil {

@@ -33,6 +33,7 @@ func (s *Site) SSHConfig(spec engine.HostSpec, scrub *runs.Scrubber) ssh.Config 
 		HostKeyPolicy:  way.HostKeyPolicy,
 		ProxyJump:      way.ProxyJump,
 		Become:         way.Become,
+		SudoAnswers:    s.SudoAnswers,
 		AskPassphrase:  s.AskPassphrase,
 		ConnectTimeout: way.ConnectTimeout,
 		Keepalive:      way.Keepalive,

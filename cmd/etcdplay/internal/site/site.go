@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks"
@@ -41,6 +42,8 @@ type Site struct {
 	TakesSandbox bool
 	// Sent reads the files that came with a fleet run, instead of those on disk; nil for other runs.
 	Sent Reader
+	// SudoAnswers is shared by all connections of the command, and by all copies of the site.
+	SudoAnswers *ssh.SudoAnswers
 
 	types func() []*engine.Type
 	// shipped holds the playbooks that come with the program; for a resumed run, in the versions that
@@ -67,6 +70,7 @@ func New(environ []string, view View) Site {
 		name, value, _ := strings.Cut(e, "=")
 		s.Env[name] = value
 	}
+	s.SudoAnswers = ssh.InheritSudoAnswers(s.Env)
 	return s
 }
 

@@ -107,6 +107,10 @@ func classifyUnread(err error) facts.UnreadCause {
 
 // describeUnread returns the Why of a host.
 func describeUnread(host string, err error) string {
+	var delay interface{ DescribeDelay() string }
+	if errors.As(err, &delay) {
+		return delay.DescribeDelay()
+	}
 	if classifyUnread(err) == facts.TimedOut {
 		return noAnswer
 	} else if err != nil {

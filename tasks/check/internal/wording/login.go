@@ -47,7 +47,9 @@ func (w Writer) acceptKey(h *facts.Host) string {
 	for i, jump := range jumps {
 		at := jump[strings.LastIndex(jump, "@")+1:]
 		if at == l.Address || (at == address && port == "22") {
-			target, c.Port, c.ProxyJump = "ssh://"+jump, 0, strings.Join(jumps[:i], ",")
+			// In a URL, ssh ends the user at the first @, and reads + as a space.
+			encoded := strings.Replace(strings.ReplaceAll(jump, "+", "%2B"), "@", "%40", strings.Count(jump, "@")-1)
+			target, c.Port, c.ProxyJump = "ssh://"+encoded, 0, strings.Join(jumps[:i], ",")
 		}
 	}
 	file := l.File
