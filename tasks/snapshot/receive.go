@@ -251,17 +251,30 @@ func (r Record) install(part, final string) error {
 	if err := writeDurably(record, r); err != nil {
 		return err
 	}
-	if err := os.Link(part, final); err != nil {
+	if err := nameFile(part, final); err != nil {
 		_ = os.Remove(record) // the error of the link is reported instead
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%s already exists; existing files are never overwritten", r.Path)
 		}
 		return err
 	}
-	if err := os.Remove(part); err != nil {
+	if err := os.Remove(part); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return journal.SyncDir(filepath.Dir(final))
+}
+
+// nameFile gives the file its final name unless that name exists. Without hard links it tests and then renames.
+// No other run gets in between, because only one run can create the record.
+func nameFile(part, final string) error {
+	err := os.Link(part, final)
+	if err == nil || errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if _, err := os.Lstat(final); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, fs.ErrExist)
+	}
+	return os.Rename(part, final)
 }
 
 // writeDurably writes a new file of JSON, and syncs it and its directory to disk.

@@ -85,7 +85,11 @@ func isLocked(log string) bool {
 
 // tryLock locks a file or a folder, unless another process has. The caller has to call release.
 func tryLock(path string) (release func(), ok bool) {
-	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC|syscall.O_NOFOLLOW, 0)
+	const flags = syscall.O_CLOEXEC | syscall.O_NOFOLLOW
+	fd, err := syscall.Open(path, syscall.O_RDWR|flags, 0) // NFS locks a file exclusively only if it is open for writing
+	if err != nil {
+		fd, err = syscall.Open(path, syscall.O_RDONLY|flags, 0)
+	}
 	if err != nil {
 		return func() {}, false
 	}
