@@ -54,6 +54,8 @@ func s3Fields() []field {
 		{name: "endpoint", ty: cty.String, kind: engine.URL, check: checkEndpoint, secret: "this is not a URL with only a scheme, a host and a port. Write for example \"https://s3.example.net:9000\"; the bucket and its prefix have arguments of their own.", def: "the Amazon S3 endpoint of the region", doc: "The URL of the storage."},
 		{name: "region", ty: cty.String, check: checkWord, def: "the region that the storage reports", doc: "The region of the bucket."},
 		{name: "path_style", ty: cty.Bool, def: "as the storage needs it", doc: "Whether to use path-style URLs, which have the bucket name in the path instead of the host name."},
+		{name: "server_side_encryption", ty: cty.String, check: checkEncryption, def: "none, and the bucket's default applies", doc: "The server-side encryption that each upload asks for: AES256 (SSE-S3), aws:kms (SSE-KMS) or aws:kms:dsse. Some bucket policies require it."},
+		{name: "kms_key_id", ty: cty.String, check: checkWord, def: "the default key of the storage", doc: "The ID or ARN of the KMS key, if server_side_encryption is aws:kms or aws:kms:dsse."},
 		{name: "ca_file", ty: cty.String, check: checkLocalPath, def: "the CA certificates of the system", doc: "The CA certificates that etcdplay verifies the storage with."},
 		{name: "credentials_file", ty: cty.String, check: checkLocalPath, def: "the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; without them, ~/.aws/credentials", doc: "The file with the access keys, in the format of AWS."},
 		{name: "profile", ty: cty.String, check: checkWord, def: "the value of AWS_PROFILE; else default", doc: "The profile in the credentials file. If it is set, access keys in environment variables are not used."},
@@ -192,7 +194,11 @@ func (r *reader) readS3(b *hclsyntax.Block, place diag.Place) *engine.S3 {
 		Bucket: o.stringOr("bucket", ""), Prefix: strings.Trim(o.stringOr("prefix", ""), "/"),
 		Endpoint: strings.TrimSuffix(o.stringOr("endpoint", ""), "/"), Region: o.stringOr("region", ""), CAFile: r.localPath(o, "ca_file"),
 		CredentialsFile: r.localPath(o, "credentials_file"), Profile: o.stringOr("profile", ""),
-		CredentialsCommand: o.stringList("credentials_command"),
+		CredentialsCommand:   o.stringList("credentials_command"),
+		ServerSideEncryption: o.stringOr("server_side_encryption", ""), KMSKeyID: o.stringOr("kms_key_id", ""),
+	}
+	if s.KMSKeyID != "" && !strings.HasPrefix(s.ServerSideEncryption, "aws:kms") {
+		r.add(diag.BadBackup, "KMS key without KMS encryption", o.ranges["kms_key_id"], place, `Write server_side_encryption = "aws:kms", or remove kms_key_id.`)
 	}
 	if v, ok := o.values["path_style"]; ok {
 		s.PathStyle = new(v.True())
@@ -211,6 +217,13 @@ func (r *reader) readS3(b *hclsyntax.Block, place diag.Place) *engine.S3 {
 		s.CredentialsCommand[0] = resolvePath(r.dir, s.CredentialsCommand[0])
 	}
 	return s
+}
+
+func checkEncryption(s string) string {
+	if !slices.Contains([]string{"AES256", "aws:kms", "aws:kms:dsse"}, s) {
+		return quoted(s) + ` is not a kind of server-side encryption. Write "AES256", "aws:kms" or "aws:kms:dsse".`
+	}
+	return ""
 }
 
 var bucketForm = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{1,61}[A-Za-z0-9]$`)

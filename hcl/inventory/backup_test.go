@@ -38,6 +38,9 @@ backup "s3" {
     path_style          = false
     ca_file             = "pki/ca.pem"
     credentials_command = ["./keys.sh", "s3"]
+
+    server_side_encryption = "aws:kms"
+    kms_key_id             = "alias/etcd"
   }
 }
 notify "ops" {
@@ -59,7 +62,7 @@ notify "all" {
 		{Name: "nas", Host: "a", Directory: "/srv/backups", RecordingWindow: 36 * time.Hour, Keep: usual, MaxAge: 26 * time.Hour},
 		{Name: "s3", Keep: usual, MaxAge: 26 * time.Hour, S3: &engine.S3{
 			Bucket: "etcd-backups", Prefix: "prod", Endpoint: "https://s3.example.net:9000", PathStyle: &no, CAFile: "/site/pki/ca.pem",
-			CredentialsCommand: []string{"/site/keys.sh", "s3"},
+			CredentialsCommand: []string{"/site/keys.sh", "s3"}, ServerSideEncryption: "aws:kms", KMSKeyID: "alias/etcd",
 		}},
 	}
 	plain := cmpopts.IgnoreTypes(engine.Range{})

@@ -188,6 +188,8 @@ func writeBackup(b *strings.Builder, p engine.BackupPlace) {
 		writeAttribute(b, "prefix", s.Prefix)
 		writeAttribute(b, "endpoint", s.Endpoint)
 		writeAttribute(b, "region", s.Region)
+		writeAttribute(b, "server_side_encryption", s.ServerSideEncryption)
+		writeAttribute(b, "kms_key_id", s.KMSKeyID)
 		writeAttribute(b, "ca_file", s.CAFile)
 		writeAttribute(b, "credentials_file", s.CredentialsFile)
 		writeAttribute(b, "profile", s.Profile)

@@ -105,6 +105,9 @@ backup "offsite" {
     ca_file          = "s3.pem"
     credentials_file = "credentials"
     profile          = "x"
+
+    server_side_encryption = "aws:kms"
+    kms_key_id             = "alias/etcd"
   }
 }
 

@@ -35,6 +35,12 @@ func (b *bucket) explain(err error) error {
 	}
 	remedy, kind := b.adviseOn(err)
 	text := describe(b.place) + ": " + causeOf(err)
+	if onEncryption := b.encryption().adviseOn(err); onEncryption != "" {
+		text += "; " + onEncryption
+		if remedy != "" {
+			remedy = "otherwise, " + remedy
+		}
+	}
 	if remedy != "" {
 		text += "; " + remedy
 	}

@@ -78,7 +78,7 @@ func (b *bucket) writeWhole(ctx context.Context, key string, c Content) (err err
 		return err
 	}
 	encoded := base64.StdEncoding.EncodeToString(h.Sum(nil))
-	options := minio.PutObjectOptions{UserMetadata: map[string]string{sha256Header: encoded}, DisableContentSha256: true}
+	options := minio.PutObjectOptions{UserMetadata: map[string]string{sha256Header: encoded}, DisableContentSha256: true, ServerSideEncryption: b.encryption()}
 	contentMD5 := ""
 	if b.withoutSums.Load() {
 		options.UserMetadata = nil
@@ -88,7 +88,7 @@ func (b *bucket) writeWhole(ctx context.Context, key string, c Content) (err err
 	}
 	err = b.retry(ctx, b.moveFor, func(ctx context.Context) error {
 		if _, err := b.client.PutObject(ctx, b.place.S3.Bucket, key, c.section(0, c.Size), c.Size, contentMD5, c.SHA256, options); err != nil {
-			return err
+			return uploadError{err}
 		}
 		return b.checkStored(ctx, key, c.Size, encoded)
 	})
@@ -193,12 +193,15 @@ func (b *bucket) begin(ctx context.Context, key string) (id string, have map[int
 	}
 	uploads = slices.DeleteFunc(uploads, func(u minio.ObjectMultipartInfo) bool { return u.Key != key })
 	if len(uploads) == 0 {
-		var options minio.PutObjectOptions
+		options := minio.PutObjectOptions{ServerSideEncryption: b.encryption()}
 		if !b.withoutSums.Load() {
 			options.UserMetadata = map[string]string{"X-Amz-Checksum-Algorithm": minio.ChecksumSHA256.String()}
 		}
 		id, err = b.client.NewMultipartUpload(ctx, b.place.S3.Bucket, key, options)
-		return id, nil, err
+		if err != nil {
+			return "", nil, uploadError{err}
+		}
+		return id, nil, nil
 	}
 	id = slices.MaxFunc(uploads, func(a, b minio.ObjectMultipartInfo) int {
 		return cmp.Or(a.Initiated.Compare(b.Initiated), strings.Compare(a.UploadID, b.UploadID))

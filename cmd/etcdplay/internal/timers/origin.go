@@ -132,6 +132,9 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 		if b.S3 != nil {
 			text += fmt.Sprintln(b.S3.Endpoint, b.S3.Region, b.S3.Bucket, b.S3.Prefix)
 		}
+		if b.S3 != nil && b.S3.ServerSideEncryption != "" {
+			text += fmt.Sprintln("server_side_encryption", b.S3.ServerSideEncryption, b.S3.KMSKeyID)
+		}
 		if b.KubernetesFiles {
 			text += "kubernetes_files\n"
 		}

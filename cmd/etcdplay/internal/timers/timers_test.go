@@ -282,3 +282,15 @@ Origin={` + field + `"playbook": "backup", "on": "nas", "arguments": ["backup"],
 		}
 	}
 }
+
+func TestEncryptionOutdatesTimer(t *testing.T) {
+	digests := map[string]bool{}
+	for _, bucket := range []engine.S3{{}, {ServerSideEncryption: "aws:kms"}, {ServerSideEncryption: "aws:kms", KMSKeyID: "key"}} {
+		var s Subject
+		s.Cluster.Backups = []engine.BackupPlace{{S3: &bucket}}
+		digests[s.Digests(true)[partPlaces]] = true
+	}
+	if len(digests) != 3 {
+		t.Errorf("got %d different digests, want 3", len(digests))
+	}
+}

@@ -125,3 +125,11 @@ backup "keys" {
   directory        = "/srv/keys"
   kubernetes_files = true
 }
+
+backup "encrypted" {
+  s3 {
+    bucket                 = "encrypted"
+    server_side_encryption = "aes256"
+    kms_key_id             = "alias/etcd"
+  }
+}
