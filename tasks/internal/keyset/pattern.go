@@ -139,6 +139,9 @@ func (p Pattern) Words(subcommand string, more ...string) []string {
 	if strings.HasPrefix(text, "-") && len(p.parts) == 0 { // it would be taken for a flag
 		text = quote(p.prefix)
 	}
+	if strings.HasPrefix(text, "-") { // in quotes, it would lose its wildcards
+		return slices.Concat([]string{"keys", subcommand}, more, []string{"--", text})
+	}
 	words := []string{"keys", subcommand, text}
 	if p.HasNames() {
 		words = append(words, "--exact")

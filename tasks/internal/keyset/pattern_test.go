@@ -1,6 +1,9 @@
 package keyset
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestMatches(t *testing.T) {
 	for _, c := range []struct {
@@ -49,6 +52,9 @@ func TestNamesSelectNoLongerKey(t *testing.T) {
 }
 
 func TestNameIsNotSpelledAsFlag(t *testing.T) {
+	if got, want := ParsePattern("-a/*/b").Words("ls", "--from", "7"), []string{"keys", "ls", "--from", "7", "--", "-a/*/b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 	if got := ParseKey("-a").Words("ls")[2]; got != `"-a"` {
 		t.Errorf("got %s, want the name in quotes", got)
 	}

@@ -69,6 +69,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 		}
 	} else if name := findSingleDash(cmd, text); name != "" {
 		text = fmt.Sprintf("Write --%s, with two dashes.", name)
+	} else if strings.HasPrefix(text, "unknown shorthand flag") && strings.Contains(cmd.CommandPath(), " keys ") {
+		text = exit.Sentence(err) + ` If this is a key, write it last, after the word "--".`
 	} else {
 		text = exit.Sentence(err)
 	}

@@ -129,7 +129,7 @@ func explainNoDeletion(h *keyspace.History, s *keyspace.State, pattern string) s
 		text = fmt.Sprintf("No %s was deleted in the revisions that are known.", keys)
 	}
 	if s.Source.NeedsCluster() {
-		text += " To find an earlier deletion, compare with a backup: " + advice.Inline("keys", "diff", cmp.Or(pattern, "*"), "--from", "latest")
+		text += " To find an earlier deletion, compare with a backup: " + advice.Inline(keyspace.Select(cmp.Or(pattern, "*"), false).Words("diff", "--from", "latest")...)
 	}
 	return text
 }

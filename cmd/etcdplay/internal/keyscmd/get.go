@@ -52,5 +52,5 @@ func (c *command) printValue(ctx context.Context, s *keyspace.State, name string
 		return c.out.printText(string(k.Value))
 	}
 	return fmt.Errorf("there is no key %s in %s. %s lists the keys that begin with this name",
-		name, s.Title, advice.Inline("keys", "ls", name, "--from", s.Source.String()))
+		name, s.Title, advice.Inline(keyspace.Select(name, false).Words("ls", "--from", s.Source.String())...))
 }
