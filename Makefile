@@ -18,7 +18,7 @@ export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 .PHONY: build dist demo quick test test-all test-status explore mutants drill reversible check lint races-engine races-compiled races-tasks kills-engine build-macos fuzz vuln \
 	bench bench-fleet bench-lab etcds $(LAB)/rootfs/.complete lab lab-down clean
 
-build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
+build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released; on macOS also the Linux binaries for hosts
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
 
 dist: ## archives, .deb and .rpm for amd64 and arm64, an archive for macOS, with checksums, in dist/

@@ -7,12 +7,14 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -27,11 +29,11 @@ func main() {
 	flag.StringVar(&r.version, "version", "", "version of the release, without v")
 	flag.StringVar(&r.dir, "out", "dist", "folder to write to; what it has is replaced")
 	flag.StringVar(&r.nfpm, "nfpm", "", "program nfpm, which makes the packages")
-	only := flag.String("program", "", "build only the programs for this machine, and write them to `FILE` and FILE-fleet")
+	only := flag.String("program", "", "build only the programs for this machine, and write them to `FILE` and FILE-fleet; on macOS, also the Linux binaries for hosts")
 	flag.Parse()
 	var err error
 	if *only != "" {
-		err = buildBoth(*only, program.Target{LDFlags: "-s -w -X " + versionVariable + "=" + r.version, Flags: []string{"-trimpath"}, Small: true})
+		err = buildForOperator(*only, cmp.Or(os.Getenv("GOOS"), runtime.GOOS), strings.Split(*archs, ","), program.Target{LDFlags: "-s -w -X " + versionVariable + "=" + r.version, Flags: []string{"-trimpath"}, Small: true})
 	} else {
 		err = r.build(strings.Split(*archs, ","), strings.Split(*macArchs, ","))
 	}
@@ -151,6 +153,21 @@ func buildBoth(path string, t program.Target) error {
 		return err
 	}
 	return program.BuildFleet(".", path+fleetSuffix, t)
+}
+
+// buildForOperator builds the binaries for a machine with this system. Hosts cannot run a binary for macOS, so
+// the Linux binaries are then put beside it, where etcdplay looks for them.
+func buildForOperator(path, system string, hostArchs []string, t program.Target) error {
+	if err := buildBoth(path, t); err != nil || system == "linux" {
+		return err
+	}
+	for _, arch := range hostArchs {
+		t.GOOS, t.GOARCH = "linux", arch
+		if err := program.Build(".", programPath(filepath.Dir(path), t.GOOS, arch), t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func readBoth(path string) (programs []file, err error) {

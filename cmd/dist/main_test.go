@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/cmd/dist/program"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
@@ -54,6 +55,34 @@ func TestRelease(t *testing.T) {
 	} {
 		if _, err := os.Stat(filepath.Join(root, path)); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// TestBuildForOperator uses a stand-in for go, which writes its target system into the output file.
+func TestBuildForOperator(t *testing.T) {
+	const stub = `#!/bin/sh
+while [ "$1" != -o ]; do shift; done
+printf %s "$GOOS/$GOARCH" >"$2"`
+	tools := t.TempDir()
+	if err := os.WriteFile(filepath.Join(tools, "go"), []byte(stub), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", tools)
+	for system, want := range map[string]string{
+		"linux":  "etcdplay=linux/arm64 etcdplay-fleet=linux/arm64",
+		"darwin": "etcdplay=darwin/arm64 etcdplay-fleet=darwin/arm64 etcdplay-linux-amd64=linux/amd64 etcdplay-linux-arm64=linux/arm64",
+	} {
+		dir := t.TempDir()
+		err := buildForOperator(filepath.Join(dir, "etcdplay"), system, []string{"amd64", "arm64"}, program.Target{GOOS: system, GOARCH: "arm64"})
+		var built []string
+		entries, _ := os.ReadDir(dir) // after an error the list differs
+		for _, e := range entries {
+			target, _ := os.ReadFile(filepath.Join(dir, e.Name())) // likewise
+			built = append(built, e.Name()+"="+string(target))
+		}
+		if got := strings.Join(built, " "); err != nil || got != want {
+			t.Errorf("got %s, %v, want %s", got, err, want)
 		}
 	}
 }
