@@ -407,7 +407,11 @@ func TestFirstCertificate(t *testing.T) {
 // certificates, and one of these is behind a link.
 func TestSwitchIsAtomic(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	testSwitchIsAtomic(t, newSite(t))
+	testSwitchIsAtomic(t, newLocalSite(t))
+}
+
+func testSwitchIsAtomic(t *testing.T, s *site) {
 	s.useAuthority()
 	s.old.write(s.dir + "/private/real")
 	must(0, os.Symlink("../private/real.pem", s.dir+"/host/server.pem"))
@@ -417,7 +421,7 @@ func TestSwitchIsAtomic(t *testing.T) {
 	for _, back := range []bool{false, true, false} {
 		a := switchArgs{Wanted: s.args.Wanted, Files: files, Back: back}
 		for _, step := range must(observeSwitch(t.Context(), s.hands().Look, a)).steps {
-			if strings.HasPrefix(step, "sync") {
+			if strings.HasPrefix(step.Command, "sync") {
 				continue
 			}
 			must(0, startfile.Steps{step}.Run(t.Context(), s.host))
@@ -437,6 +441,11 @@ func TestSwitchIsAtomic(t *testing.T) {
 // TestInterruptedSwitch stops a switch after each rename. Then it goes on, or another run begins.
 func TestInterruptedSwitch(t *testing.T) {
 	t.Parallel()
+	testInterruptedSwitch(t, newSite)
+	testInterruptedSwitch(t, newLocalSite)
+}
+
+func testInterruptedSwitch(t *testing.T, newSite func(*testing.T) *site) {
 	for renames := range 6 {
 		s := newSite(t)
 		s.useAuthority()
@@ -444,7 +453,7 @@ func TestInterruptedSwitch(t *testing.T) {
 		all := must(observeSwitch(t.Context(), s.hands().Look, switchArgs{Wanted: s.args.Wanted, Files: files})).steps
 		end := -1
 		for range renames {
-			end += 1 + slices.IndexFunc(all[end+1:], func(step string) bool { return strings.HasPrefix(step, "mv") })
+			end += 1 + slices.IndexFunc(all[end+1:], func(step startfile.Step) bool { return strings.HasPrefix(step.Command, "mv") })
 		}
 		must(0, all[:end+1].Run(t.Context(), s.host))
 		if renames%2 == 1 {

@@ -58,11 +58,22 @@ func TestMain(m *testing.M) {
 
 func here(t *testing.T) conn.Host {
 	t.Helper()
-	h, err := local.Dial("localhost")
+	h, err := local.Dial("node1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return h
+}
+
+// onlyNamed is localhost without any other method.
+type onlyNamed struct{ conn.Reader }
+
+func (onlyNamed) Name() string { return "localhost" }
+
+func TestFindOnLocalhostRunsNoScript(t *testing.T) {
+	if tool, err := Find(t.Context(), onlyNamed{}); err != nil || !tool.Here || !tool.Installed() {
+		t.Errorf("got %+v, %v, want the running binary", tool, err)
+	}
 }
 
 // TestHere asks the running file, where the host is this machine.
@@ -285,7 +296,7 @@ func TestMisfit(t *testing.T) {
 	if err != nil || tool.Here || tool.Installed() || tool.Etcdutl != "3.5.21" {
 		t.Fatalf("got %+v, %v", tool, err)
 	}
-	want := "host localhost runs Linux on sparc64, but this etcdplay is built for"
+	want := "host node1 runs Linux on sparc64, but this etcdplay is built for"
 	for _, err := range []error{
 		tool.Fits(),
 		tool.Ask(t.Context(), here(t), "echo", question{}, &reply{}),

@@ -128,6 +128,9 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 	if err != nil {
 		return nil, err
 	}
+	if conn.IsLocalhost(r) && isRunningFile(self) { // findScript needs GNU tools
+		return &Tool{Host: r.Name(), Here: true, path: self, installed: true, send: own}, nil
+	}
 	m, err := observeMachine(ctx, r, self, own.sum)
 	if err != nil {
 		return nil, err
@@ -149,6 +152,14 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 	}
 	t.path, t.installed = m.installedProgram, strings.HasPrefix(m.installed, t.send.sum)
 	return t, nil
+}
+
+// isRunningFile reports whether the path still leads to the running binary, which an upgrade may have replaced.
+func isRunningFile(self string) bool {
+	file, _ := runningFile() // after any of these errors, SameFile reports false
+	running, _ := os.Stat(file)
+	named, _ := os.Stat(self)
+	return os.SameFile(running, named)
 }
 
 func (m machine) needsOtherBuild() bool {

@@ -5,6 +5,7 @@ package memo
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"io/fs"
@@ -87,6 +88,22 @@ func SumOnHost(ctx context.Context, k *engine.Kept, r conn.Reader, file, stamp s
 	if known, ok := Get[SHA256](k, stamp); ok {
 		return string(known), nil
 	}
+	sum, err := computeSum(ctx, r, file, unaffected)
+	if err != nil {
+		return "", err
+	}
+	Put(k, stamp, SHA256(sum))
+	return sum, nil
+}
+
+func computeSum(ctx context.Context, r conn.Reader, file string, unaffected bool) (string, error) {
+	if conn.IsLocalhost(r) {
+		content := conn.Stream(ctx, r, file)
+		defer content.Close()
+		hash := sha256.New()
+		_, err := io.Copy(hash, content)
+		return fmt.Sprintf("%x", hash.Sum(nil)), err
+	}
 	res, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", sumScript, "sh", file}, Unaffected: unaffected})
 	if err != nil {
 		return "", err
@@ -94,6 +111,5 @@ func SumOnHost(ctx context.Context, k *engine.Kept, r conn.Reader, file, stamp s
 	if res.ExitCode != 0 || len(res.Stdout) < 64 {
 		return "", fmt.Errorf("cannot compute the checksum of %s on %s: %.200s", file, r.Name(), res.Stderr)
 	}
-	Put(k, stamp, SHA256(res.Stdout[:64]))
 	return string(res.Stdout[:64]), nil
 }

@@ -52,6 +52,9 @@ func SaveAll(ctx context.Context, h conn.Host, dir string, files []string) error
 
 // HasACL reports whether a file or a directory has an ACL.
 func HasACL(ctx context.Context, r conn.Reader, path string) (bool, error) {
+	if conn.IsLocalhost(r) {
+		return hasLocalACL(path), nil
+	}
 	result, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", hostshell.Attributes + `has_acl ".$1"`, "sh", path}, Brief: true})
 	return err == nil && result.ExitCode == 0, err
 }
@@ -67,13 +70,16 @@ type Directory struct {
 
 // Old is the directory that is replaced; zero if there is none.
 type Old struct {
-	conn.Attr // the owner by name, the group by number
+	conn.Attr // the owner by name, the group by name or number
 	HasACL    bool
 }
 
 // Inherit gives the directory the extended attributes of the old one. It then belongs to the connection's user, and has
 // the mode 0700, so the ACL grants nothing until the caller sets owner and mode.
 func (d Directory) Inherit(ctx context.Context, h conn.Host) (old Old, err error) {
+	if conn.IsLocalhost(h) && !d.WithContent { // only a member's data has content
+		return d.inheritLocally(ctx, h)
+	}
 	said, err := run(ctx, h, "", "inherit", d.Path, d.Old, d.Final, fmt.Sprint(d.WithContent))
 	if err != nil || said == "" {
 		return old, err

@@ -1,6 +1,7 @@
 package preserve
 
 import (
+	"context"
 	"os/exec"
 	"strings"
 	"testing"
@@ -107,5 +108,31 @@ func TestLostACLIsNoticed(t *testing.T) {
 	}
 	if got := sh("ls -A"); got != "data file saved" {
 		t.Errorf("got the files %s", got)
+	}
+}
+
+// withoutTools is localhost, on which no command works.
+type withoutTools struct{ conn.Host }
+
+func (withoutTools) Name() string { return "localhost" }
+
+func (withoutTools) Run(context.Context, conn.Command) (conn.Result, error) {
+	return conn.Result{}, exec.ErrNotFound
+}
+
+func TestDirectoryInheritsOnLocalhost(t *testing.T) {
+	for script, hasACL := range map[string]bool{"setfacl -m u:1234:rx,d:u:2345:r old": true, "chmod 750 old": false} {
+		h, dir, sh := bench(t)
+		sh("mkdir old; setfattr -n user.origin -v site old; setfacl -dm u:4321:rwx .; " + script)
+		old, err := Directory{Path: dir + "/new", Old: dir + "/old"}.Inherit(t.Context(), withoutTools{h})
+		must(t, err)
+		if mode := sh("stat -c %a new"); mode != "700" || old.HasACL != hasACL {
+			t.Errorf("%s: got the mode %s and %+v", script, mode, old)
+		}
+		must(t, h.SetAttr(t.Context(), dir+"/new", old.Attr, false))
+		const list = "; getfacl -cnE .; getfattr -d ."
+		if got, want := sh("cd new"+list), sh("cd old"+list); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
@@ -32,15 +33,19 @@ func KeptName(file, run string) string { return file + ".before-" + run }
 // ReadFiles reads the certificates in files, and the host's clock. Of other files, it tells whether they exist.
 func ReadFiles(ctx context.Context, r conn.Reader, paths ...string) (map[string]pki.File, pki.Host, error) {
 	files := lists.Map(paths, func(file string) *pki.File { return &pki.File{Path: file, Content: pki.Certificates} })
-	host, err := pki.Read(ctx, r, "", "", files...)
+	host, err := readAll(ctx, r, files)
 	found := map[string]pki.File{}
 	for _, f := range files {
-		if r.Name() == "localhost" && f.Exists {
-			f.Chain, _ = pki.ReadChain("", f.Path) // it may be in an encoding that only this program reads
-		}
 		found[f.Path] = *f
 	}
 	return found, host, cmp.Or(err, pki.CheckDenied(r.Name(), files...))
+}
+
+func readAll(ctx context.Context, r conn.Reader, files []*pki.File) (pki.Host, error) {
+	if !conn.IsLocalhost(r) {
+		return pki.Read(ctx, r, "", "", files...)
+	}
+	return pki.Host{Clock: pki.Clock{Host: r.Name(), Here: time.Now()}}, errors.Join(lists.Map(files, readLocal)...)
 }
 
 // Resolve returns the path of the file itself, without links. Those of an interrupted switch do not count.
@@ -67,6 +72,9 @@ const CreateScript = `f=.$1; shift; umask 077; set -C; rm -f "$f"; "$@" >"$f"`
 
 // WriteStaged writes what is to replace a file. conn.Host.WriteFile would pass the checksum of a key around.
 func WriteStaged(ctx context.Context, h conn.Host, file string, text []byte) error {
+	if conn.IsLocalhost(h) {
+		return createLocal(file+NewEnding, text)
+	}
 	return RunScript(ctx, h, text, CreateScript, file+NewEnding, "cat")
 }
 
@@ -87,6 +95,9 @@ func GiveRights(ctx context.Context, h conn.Host, file string, first conn.Attr) 
 	}
 	if err := h.SetAttr(ctx, file+NewEnding, first, false); err != nil {
 		return err
+	}
+	if conn.IsLocalhost(h) {
+		return giveLocalExtras(file, file+NewEnding)
 	}
 	return RunScript(ctx, h, nil, hostshell.Attributes+extrasScript, file, file+NewEnding)
 }

@@ -2,6 +2,9 @@ package startfile
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"path"
 	"path/filepath"
 	"strconv"
@@ -9,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 )
@@ -18,36 +22,51 @@ import (
 // FIRST.etcdplay-switch/now. One rename turns that link to the new files. Then each link becomes the file
 // that it leads to. After every step, all paths show the old files, or all show the new ones.
 
-// Steps is lines of a script, each of which is one atomic change.
-type Steps []string
+// Step is one atomic change.
+type Step struct {
+	Command string       // a line of a script
+	locally func() error // the same change on localhost
+}
 
-// add appends a command. Its files are absolute paths of the host.
-func (s *Steps) add(command string, files ...string) {
+// Steps is changes in their order.
+type Steps []Step
+
+// add appends a step. Its files are absolute paths of the host.
+func (s *Steps) add(locally func() error, command string, files ...string) {
 	for _, file := range files {
 		command += " " + quote("."+file)
 	}
-	*s = append(*s, command)
+	*s = append(*s, Step{command, locally})
 }
+
+// addForEach appends a step that does the same to each file.
+func (s *Steps) addForEach(locally func(file string) error, command string, files ...string) {
+	s.add(func() error { return errors.Join(lists.Map(files, locally)...) }, command, files...)
+}
+
+func (s *Steps) remove(files ...string) { s.addForEach(removeLocal, "rm -f", files...) }
+
+func (s *Steps) sync(dirs ...string) { s.addForEach(journal.SyncDir, "sync", dirs...) }
 
 func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // link creates a relative symbolic link, which also holds in a container that has the folder.
 func (s *Steps) link(at, target string) {
 	rel, _ := filepath.Rel(path.Dir(at), target) // both are absolute
-	s.add("rm -f", at)
-	s.add("ln -sn "+quote("./"+rel), at)
+	s.remove(at)
+	s.add(func() error { return os.Symlink("./"+rel, at) }, "ln -sn "+quote("./"+rel), at)
 }
 
 // alias gives the file that from leads to another name.
 func (s *Steps) alias(from, to string) {
-	s.add("rm -f", to)
-	s.add("ln -Ln", from, to)
+	s.remove(to)
+	s.add(func() error { return aliasLocal(from, to) }, "ln -Ln", from, to)
 }
 
 // rename replaces a file, and waits until that is on disk.
 func (s *Steps) rename(from, to string) {
-	s.add("mv -f", from, to)
-	s.add("sync", path.Dir(to))
+	s.add(func() error { return os.Rename(from, to) }, "mv -f", from, to)
+	s.sync(path.Dir(to))
 }
 
 // Settle ends a switch of these files where it is. seen has their state.
@@ -59,22 +78,22 @@ func (s *Steps) Settle(files []string, seen map[string]pki.File) {
 		}
 	}
 	for _, file := range files {
-		s.add("rm -rf", file+switchEnding, file+oldEnding, file+tempEnding)
+		s.addForEach(os.RemoveAll, "rm -rf", file+switchEnding, file+oldEnding, file+tempEnding)
 	}
 }
 
 // turn puts the staged files in use. All files must exist, and none may be a link.
 func (s *Steps) turn(files []string) {
 	dir := files[len(files)-1] + switchEnding // beside a certificate, which more users can reach than the key
-	s.add("mkdir", dir, dir+"/old", dir+"/new", dir+"/next")
+	s.addForEach(makeLocalDir, "mkdir", dir, dir+"/old", dir+"/new", dir+"/next")
 	for i, file := range files {
 		s.alias(file, file+oldEnding)
 		s.link(dir+"/old/"+strconv.Itoa(i), file+oldEnding)
 		s.link(dir+"/new/"+strconv.Itoa(i), file+NewEnding)
-		s.add("sync", path.Dir(file))
+		s.sync(path.Dir(file))
 	}
 	s.link(dir+"/now", dir+"/old")
-	s.add("sync", dir+"/old", dir+"/new", dir)
+	s.sync(dir+"/old", dir+"/new", dir)
 	links := map[string]pki.File{}
 	for i, file := range files {
 		s.link(file+tempEnding, dir+"/now/"+strconv.Itoa(i))
@@ -82,9 +101,9 @@ func (s *Steps) turn(files []string) {
 		links[file] = pki.File{IsLink: true}
 	}
 	// Not every mv puts a link over a link to a folder if it is given that name, but all do if they are given its folder.
-	s.add("ln -s ./new", dir+"/next/now")
-	s.add("mv -f", dir+"/next/now", dir)
-	s.add("sync", dir)
+	s.add(func() error { return os.Symlink("./new", dir+"/next/now") }, "ln -s ./new", dir+"/next/now")
+	s.add(func() error { return os.Rename(dir+"/next/now", dir+"/now") }, "mv -f", dir+"/next/now", dir)
+	s.sync(dir)
 	s.Settle(files, links)
 }
 
@@ -108,12 +127,13 @@ func PlanSwitch(files []string, seen map[string]pki.File, run string) (s Steps) 
 		s.turn(staged)
 	} else {
 		for _, file := range staged { // mv refuses two names of one file
-			s.add("[ " + quote("."+file) + " -ef " + quote("."+file+NewEnding) + " ] || mv -f " + quote("."+file+NewEnding) + " " + quote("."+file))
-			s.add("sync", path.Dir(file))
+			isInPlace := "[ " + quote("."+file) + " -ef " + quote("."+file+NewEnding) + " ]"
+			s.add(func() error { return os.Rename(file+NewEnding, file) }, isInPlace+" || mv -f", file+NewEnding, file)
+			s.sync(path.Dir(file))
 		}
 	}
 	for _, file := range staged {
-		s.add("rm -f", file+NewEnding)
+		s.remove(file + NewEnding)
 	}
 	return s
 }
@@ -137,9 +157,18 @@ func PlanWayBack(files []string, seen map[string]pki.File, run string) (s Steps)
 	return s
 }
 
-// Run takes the steps in one script.
+// Run takes the steps: on localhost in Go, and on other hosts in one script.
 func (s Steps) Run(ctx context.Context, h conn.Host) error {
-	return RunScript(ctx, h, nil, "umask 022\n"+strings.Join(s, "\n"))
+	if !conn.IsLocalhost(h) {
+		commands := lists.Map(s, func(step Step) string { return step.Command })
+		return RunScript(ctx, h, nil, "umask 022\n"+strings.Join(commands, "\n"))
+	}
+	for _, step := range s {
+		if err := step.locally(); err != nil {
+			return fmt.Errorf("on %s: %w", h.Name(), err)
+		}
+	}
+	return nil
 }
 
 // Switch puts in use what is staged for these files, and keeps the old ones.
@@ -167,7 +196,7 @@ func DiscardStaged(ctx context.Context, h conn.Host, files []string) error {
 	var s Steps
 	s.Settle(files, seen)
 	for _, file := range files {
-		s.add("rm -f", file+NewEnding, file+undoneEnding)
+		s.remove(file+NewEnding, file+undoneEnding)
 	}
 	return s.Run(ctx, h)
 }

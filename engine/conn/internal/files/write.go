@@ -42,7 +42,7 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 		return &fs.PathError{Op: "write", Path: p, Err: unix.EISDIR}
 	case old.Mode&unix.S_IFMT == unix.S_IFREG: // nothing is inherited from a link
 		perm, own = inheritAttr(old.Mode&0o777, old.Uid, old.Gid, perm, own)
-		inherit = func(fd int) error { return inheritXattrs(fmt.Sprintf("/proc/self/fd/%d/%s", dirfd, base), fd, perm) }
+		inherit = func(fd int) error { return InheritXattrs(fmt.Sprintf("/proc/self/fd/%d/%s", dirfd, base), fd, perm) }
 	}
 
 	temp := nameTemporary(dirfd, ".", base)

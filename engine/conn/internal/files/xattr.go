@@ -1,5 +1,3 @@
-//go:build linux
-
 package files
 
 import (
@@ -14,17 +12,18 @@ import (
 )
 
 const (
-	aclName      = "system.posix_acl_access"
-	labelName    = "security.selinux"
-	maxXattrSize = 64 << 10 // of a value, and of the list of names
+	aclName        = "system.posix_acl_access"
+	defaultACLName = "system.posix_acl_default"
+	labelName      = "security.selinux"
+	maxXattrSize   = 64 << 10 // of a value, and of the list of names
 )
 
 // signatures are the attributes that are valid only for the old content.
 var signatures = []string{"security.ima", "security.evm"}
 
-// inheritXattrs gives the open file the extended attributes of the file old, with an ACL that fits the mode perm.
+// InheritXattrs gives the open file the extended attributes of the file old, with an ACL that fits the mode perm.
 // It fails if the ACL or the label cannot be kept. Others are left out if the kernel refuses them.
-func inheritXattrs(old string, fd int, perm uint32) error {
+func InheritXattrs(old string, fd int, perm uint32) error {
 	list := make([]byte, maxXattrSize)
 	n, err := unix.Llistxattr(old, list)
 	if errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOENT) {
@@ -33,7 +32,8 @@ func inheritXattrs(old string, fd int, perm uint32) error {
 	if err != nil {
 		return fmt.Errorf("list the extended attributes: %w", err)
 	}
-	_ = unix.Fremovexattr(fd, aclName) // it has one only if its directory has a default ACL
+	_ = unix.Fremovexattr(fd, aclName)        // it has one only if its directory has a default ACL
+	_ = unix.Fremovexattr(fd, defaultACLName) // likewise, and only if it is a directory
 	names := strings.FieldsFunc(string(list[:n]), func(r rune) bool { return r == 0 })
 	if i := slices.Index(names, aclName); i >= 0 { // last, since it may take away the permission to set the others
 		names = append(slices.Delete(names, i, i+1), aclName)
