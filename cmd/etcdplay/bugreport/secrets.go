@@ -30,6 +30,7 @@ var secretPatterns = []struct {
 	{lazyregexp.New(`(://[^\s"'?]*/)[A-Za-z0-9_-]{20,}`), "${1}" + leftOut}, // of notices and of discovery
 	// NAME = "VALUE", --NAME VALUE, and NAME: VALUE on a line of its own
 	{lazyregexp.New(`(?i)(` + secretName + `\\?"?\s*[=:]\s*\\?["'])([^"'\\$]+)`), "${1}" + leftOut},
+	{lazyregexp.New(`\barn:aws[a-z-]*:[^\s"'\\]+`), leftOut}, // has the number of an account
 	{lazyregexp.New(`(credentials_command\s*=\s*)\[[^\]]*\]`), `${1}["` + leftOut + `"]`},
 	{lazyregexp.New(`(?m)(^\s*description\s*=\s*)"(?:[^"\\]|\\.)*"`), `${1}"` + leftOut + `"`}, // of whatever, for whomever
 	{lazyregexp.New(`(?i)(--?` + secretName + ` +)([^\s"'\\$=({-][^\s"'\\]*)`), "${1}" + leftOut},
