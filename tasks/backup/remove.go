@@ -165,7 +165,8 @@ func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) 
 	case slices.Contains(a.Earlier, a.ClusterID):
 		return nil, a.ClusterID + " is the ID that the cluster has now", advice.Inline("backups") + " shows the ID of each backup"
 	case own == nil && (len(earlier) > 0 || (byKeep && len(all) > 0)):
-		return nil, fmt.Sprintf("%s has no good backup with the cluster's ID %s, so the others may be needed", a.Place, a.ClusterID), byName
+		backupFirst := "take a backup first: " + advice.Run("backup") + "; "
+		return nil, fmt.Sprintf("%s has no good backup with the cluster's ID %s, so the others may be needed", a.Place, a.ClusterID), backupFirst + byName
 	case own != nil && byKeep:
 		return slices.Concat(listExpired(all, *own, keep), listHalfDeleted(all, *own, keep)), "", ""
 	case len(earlier) > 0 && slices.ContainsFunc(all, func(b Backup) bool { return b.ClusterID == a.ClusterID && b.Taken.Before(earlier[0].Taken) }):

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
@@ -23,7 +22,7 @@ func (w Writer) describeOutdatedID(p diagnose.OutdatedID) *Text {
 	}
 	if p.CanUpdate {
 		t.Cure += " Your version control may have that change already. Otherwise, this command writes the new ID and token:"
-		t.Commands = []string{advice.Selection(w.Select).Command("init", "--update")}
+		t.Commands = []string{w.Command("init", "--update")}
 	}
 	return t
 }
@@ -55,7 +54,7 @@ func (w Writer) describeOnSpares(f *diagnose.Finding, p diagnose.MembersOnSpares
 
 // listBothWays returns the command that updates the inventory, and then the runs that change the cluster instead.
 func (w Writer) listBothWays(runs ...string) []string {
-	return append([]string{"# If the cluster is right:", advice.Selection(w.Select).Command("init", "--update"), "# Only if the inventory is right:"}, runs...)
+	return append([]string{"# If the cluster is right:", w.Command("init", "--update"), "# Only if the inventory is right:"}, runs...)
 }
 
 func (w Writer) describeSettings(p diagnose.SettingsDiffer) *Text {
