@@ -116,6 +116,14 @@ func TestEvidenceChoosesAdvice(t *testing.T) {
 			},
 			says: "another process listens", not: "change-address",
 		},
+		"a run starts etcd during the check": {
+			change: func(f *fixture) {
+				f.fail(1)
+				f.Hosts[1].Listening = "10.0.0.2:2380"
+				f.Runs = []facts.Run{{ID: "r1", Playbook: "replace-member", Going: true}}
+			},
+			not: "another process listens", step: "start-member",
+		},
 		"a stopped unit, where a balancer hides another member": {
 			change: func(f *fixture) { f.fail(1); f.fail(2); f.Hosts[2].State = "active" },
 			says:   "Member b does not serve: .*Member c .*probably serves other clients", step: "start-member",

@@ -142,7 +142,7 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return newObstacle(h, DataDirAbandoned, NeedSettings)
 	case lostAddress != nil: // another machine may listen at that address by now
 		return lostAddress
-	case isPortTaken(h):
+	case j.isPortTaken(h):
 		return newObstacle(h, PortTaken, NeedNetwork)
 	case blame.mention == byName:
 		return &Obstacle{Kind: SettingsRefused, Need: NeedSettings, Host: h, Blame: blame}
@@ -157,13 +157,15 @@ func (j *judge) answersOn(h *facts.Host) bool {
 }
 
 // isPortTaken reports whether another process listens at an address of the member.
-func isPortTaken(h *facts.Host) bool {
+func (j *judge) isPortTaken(h *facts.Host) bool {
 	switch {
 	case h.Listening == "":
 		return false
 	case h.LacksAddress(facts.AddressOf("tcp://"+h.Listening)) && !exitedOnTakenPort(h): // another machine, such as a load balancer
 		return false
 	case h.Loops: // the listener may have been etcd itself, between two exits
+		return exitedOnTakenPort(h)
+	case slices.ContainsFunc(j.Runs, func(run facts.Run) bool { return run.Going }): // it may have started etcd between the two readings
 		return exitedOnTakenPort(h)
 	case h.State == "deactivating" && h.Process != nil && h.OutsideUnit == "": // the unit's own etcd has not ended yet
 		return false
