@@ -14,7 +14,7 @@ include "join/old-data" {}
 
 variable "enable_v2" {
   default     = true
-  description = "Write a drop-in that makes the new member serve the v2 API (ETCD_ENABLE_V2=true), which etcd 3.4 and 3.5 do not do by default. With false, the unit must already set it."
+  description = "Make the new member serve the v2 API (--enable-v2), which etcd 3.4 and 3.5 do not do by default. With false, the unit must already set it."
 }
 
 include "health-timeout" {}
@@ -79,13 +79,12 @@ phase "join" {
   # Creates the data directory, or sets its owner and mode.
   include "join/data-dir" {}
 
+  # For a site that enables the v2 API with a drop-in of its own: override content.
   task "systemd_dropin" "v2" {
     when    = var.enable_v2
     name    = "21-etcdplay-v2.conf"
-    content = <<-EOT
-      [Service]
-      Environment="ETCD_ENABLE_V2=true"
-    EOT
+    state   = "present"
+    content = null
   }
 
   task "etcd2_member_add" "add" {
@@ -102,6 +101,7 @@ phase "join" {
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
     like                  = [for h in cluster.members : h.name if h.name != var.new.name]
+    settings              = var.enable_v2 ? { "enable-v2" = "true" } : null
   }
 
   # Writes the site's own drop-in or environment file if it has one.
