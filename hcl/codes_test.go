@@ -24,6 +24,7 @@ import (
 // tested in engine/runs.
 func TestCodes(t *testing.T) {
 	made := map[string]bool{string(diag.FormatMeaning): true} // by TestFormatKeepsMeaning
+	made[string(diag.EarlierFragments)] = true                // by TestEarlierFragments
 	note := func(ds engine.Diagnostics) {
 		for _, d := range ds {
 			made[d.Code] = true

@@ -116,6 +116,6 @@ func (s *loader) describeUse(at engine.Range) string {
 	if len(text) > longest {
 		text = append(text[:longest], '…')
 	}
-	name := strings.TrimSuffix(strings.TrimPrefix(at.File, Shipped+"/fragments/"), ".hcl")
+	_, name, _ := strings.Cut(strings.TrimSuffix(at.File, ".hcl"), "/fragments/")
 	return fmt.Sprintf("fragment %s line %d: %s", name, at.Start.Line, string(text))
 }

@@ -87,7 +87,7 @@ func (s *loader) findOriginal(main *syntax.File) *syntax.File {
 		return nil
 	}
 	file, found := other.parseFile(best, src)
-	if found.HasErrors() || other.readFragments(file).HasErrors() {
+	if found.HasErrors() || other.readFragments(&attempt{}, file).HasErrors() {
 		return nil
 	}
 	return file

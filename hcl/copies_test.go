@@ -1,11 +1,17 @@
 package hcl_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/playbooks"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 func TestErrorsOfCopiesAreInTheCopy(t *testing.T) {
@@ -85,5 +91,48 @@ func TestEveryLineOfACopy(t *testing.T) {
 				t.Errorf("without line %d: the playbook is not resolved", i+1)
 			}
 		}
+	}
+}
+
+// oldPlaybook declares a name that recovery/options has declared only since a later release.
+const oldPlaybook = `playbook "ours" { language = 1 }
+variable "lost_members" { default = 1 }
+include "recovery/options" {}
+output "ours" { value = var.lost_members }
+`
+
+func TestEarlierFragments(t *testing.T) {
+	p, found := loadFiles("ours.hcl", oldPlaybook)
+	isWarning := func(d engine.Diagnostic) bool {
+		return d.Code == string(diag.EarlierFragments) && strings.Contains(d.Detail, "release bdfc2540")
+	}
+	if found.HasErrors() || !slices.ContainsFunc(found, isWarning) {
+		t.Fatalf("want a warning that names the newest release that fits, got:\n%s", findingsText(found, p.Sources()))
+	}
+	resolved, _, _ := p.Resolve()
+	if _, found := loadFiles("ours.hcl", string(resolved)); found.HasErrors() || slices.ContainsFunc(found, isWarning) {
+		t.Errorf("the advised command must end the warning, got %v", found)
+	}
+	_, found = loadFiles("ours.hcl", oldPlaybook+"output \"typo\" { value = var.none }\n")
+	if len(found) != 1 || found[0].Code != string(diag.UndeclaredVariable) {
+		t.Errorf("want only the author's mistake, got %v", found)
+	}
+}
+
+// A later program may have further releases that fit, or corrected ones.
+func TestRunKeepsItsEarlierFragments(t *testing.T) {
+	p, _ := loadFiles("ours.hcl", oldPlaybook)
+	recorded := fstest.MapFS{}
+	later := strings.NewReplacer(hcl.Shipped+"/", "", "bdfc2540", "of-the-run", `"5m"`, `"77m"`)
+	for path, text := range p.Sources() {
+		recorded[later.Replace(path)] = &fstest.MapFile{Data: []byte(later.Replace(string(text)))}
+	}
+	own := fstest.MapFS{"ours.hcl": recorded["ours.hcl"]}
+	resumed, found := hcl.Load("ours.hcl", hcl.Options{Types: tasks.Types(), ReadFile: own.ReadFile, Shipped: recorded})
+	if found.HasErrors() {
+		t.Fatal(found)
+	}
+	if text, _, _ := resumed.Resolve(); !strings.Contains(string(text), `"77m"`) {
+		t.Errorf("want the fragments that the run has stored, got:\n%s", text)
 	}
 }

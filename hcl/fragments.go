@@ -15,15 +15,15 @@ import (
 )
 
 // readFragments gives a file the fragments that it includes, and those theirs.
-func (s *loader) readFragments(f *syntax.File) (found engine.Diagnostics) {
+func (s *loader) readFragments(a *attempt, f *syntax.File) (found engine.Diagnostics) {
 	for _, b := range f.Includes() {
-		found = append(found, s.readFragment(f, b)...)
+		found = append(found, s.readFragment(a, f, b)...)
 	}
 	return found
 }
 
 // readFragment reads fragments/NAME.hcl beside the playbook, or else the shipped file of that name.
-func (s *loader) readFragment(f *syntax.File, include *hclsyntax.Block) engine.Diagnostics {
+func (s *loader) readFragment(a *attempt, f *syntax.File, include *hclsyntax.Block) engine.Diagnostics {
 	name := include.Labels[0]
 	finding := func(summary, format string, args ...any) engine.Diagnostics {
 		return engine.Diagnostics{diag.New(diag.BadFragment, summary, include.LabelRanges[0], diag.Place{In: "include " + diag.Quote(name)}, format, args...)}
@@ -32,11 +32,22 @@ func (s *loader) readFragment(f *syntax.File, include *hclsyntax.Block) engine.D
 		return finding("Invalid name of a fragment", "Write the name of a file in the fragments directory next to the playbook, without that directory and without .hcl.")
 	}
 	file := "fragments/" + name + ".hcl"
-	folder, src, err := s.readBeside(f.Folder(), file)
-	path := filepath.Join(folder, file)
+	folder := f.Folder()
+	beside := filepath.Join(folder, file)
+	path := beside
+	src, err := s.read(path)
+	wantsShipped := isShipped(path) || errors.Is(err, fs.ErrNotExist)
+	if wantsShipped && s.shipped != nil {
+		folder = Shipped
+		path, src, err = s.readShippedFragment(a, f, file)
+		if a.first == nil && !isShipped(f.Name) {
+			a.first = &inclusion{f, include}
+		}
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return finding("Unknown fragment", "There is no file %s, and etcdplay has no fragment of that name.%s", path, diag.DidYouMean(name, s.listFragments()))
+		a.lacksFragment = true
+		return finding("Unknown fragment", "There is no file %s, and etcdplay has no fragment of that name.%s", beside, diag.DidYouMean(name, s.listFragments()))
 	case err != nil:
 		return finding("Fragment cannot be read", "%s: %s.", path, withoutPath(err))
 	case slices.ContainsFunc(f.Main().WithFragments(), func(other *syntax.File) bool { return other.Name == path }):
@@ -47,7 +58,7 @@ func (s *loader) readFragment(f *syntax.File, include *hclsyntax.Block) engine.D
 		return found
 	}
 	f.SetFragment(include, fragment, folder)
-	return s.readFragments(fragment)
+	return s.readFragments(a, fragment)
 }
 
 // listFragments returns the names of the shipped fragments.

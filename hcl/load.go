@@ -23,6 +23,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/hcl/v2"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -61,6 +62,7 @@ type Playbook struct {
 	findInfluences sync.Once
 	influences     map[string]influence // by variable; see influenceOf
 
+	taskNames    cty.Value                       // run.tasks
 	ownTemplates map[string][]engine.OwnTemplate // by task
 	planWarnings engine.Diagnostics              // see engine.Program.Warnings
 }
@@ -128,13 +130,13 @@ func (s *loader) emptyPlaybook(path string) *Playbook {
 	return &Playbook{Playbook: &check.Playbook{Playbook: &syntax.Playbook{File: file}}, loader: s}
 }
 
-// loadPlaybook reads one playbook; stack holds the files that led to it.
-func (s *loader) loadPlaybook(path string, src []byte, stack []string) (*Playbook, engine.Diagnostics) {
-	decoded, found := s.decodeFile(path, src)
+// loadWith is loadPlaybook with the shipped fragments of one release.
+func (s *loader) loadWith(a *attempt, path string, src []byte, stack []string) (*Playbook, engine.Diagnostics) {
+	decoded, found := s.decodeFile(a, path, src)
 	if decoded == nil {
 		return nil, found
 	}
-	decoded, more := s.mergeWithBase(decoded, []string{filepath.Clean(path)})
+	decoded, more := s.mergeWithBase(a, decoded, []string{filepath.Clean(path)})
 	found = append(found, more...)
 	if decoded == nil {
 		return nil, diag.Sort(found)
@@ -177,11 +179,19 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 	checked, more := check.Check(in)
 	p.Playbook = checked
 	p.digest = p.computeDigest()
+	p.taskNames = p.listTaskNames()
 	p.ownTemplates = s.findOwnTemplates(p)
 	more = slices.DeleteFunc(more, s.isShippedLocalTask)
 	found = diag.Sort(s.moveToCopies(append(found, more...), layers...))
 	p.planWarnings = p.listPlanWarnings(found)
 	return p, found
+}
+
+func (p *Playbook) listTaskNames() cty.Value {
+	if len(p.Tasks) == 0 {
+		return cty.ListValEmpty(cty.String)
+	}
+	return cty.ListVal(lists.Map(p.Tasks, func(t *check.Task) cty.Value { return cty.StringVal(t.Name) }))
 }
 
 // isShippedLocalTask reports whether a finding warns that a shipped task runs on this machine. A run of an earlier
@@ -211,10 +221,10 @@ func (p *Playbook) listPlanWarnings(found engine.Diagnostics) engine.Diagnostics
 }
 
 // decodeFile parses and decodes one file, with its fragments.
-func (s *loader) decodeFile(path string, src []byte) (*syntax.Playbook, engine.Diagnostics) {
+func (s *loader) decodeFile(a *attempt, path string, src []byte) (*syntax.Playbook, engine.Diagnostics) {
 	file, found := s.parseFile(path, src)
 	if !found.HasErrors() {
-		found = s.moveToCopies(s.readFragments(file), file)
+		found = s.moveToCopies(s.readFragments(a, file), file)
 	}
 	if found.HasErrors() {
 		return nil, found

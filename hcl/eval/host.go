@@ -100,6 +100,7 @@ var (
 		"rehearsal":    cty.Bool,
 		"extended":     cty.Bool,
 		"is_extension": cty.Bool,
+		"tasks":        cty.List(cty.String),
 	})
 
 	// ErrorType is the type of the name error in a rescue block.

@@ -103,7 +103,7 @@ func TestRepairFromRecording(t *testing.T) {
 // TestReleasedSegments repairs a cluster from what the recorder of a release has stored.
 func TestReleasedSegments(t *testing.T) {
 	t.Parallel()
-	for _, commit := range releasedCommits[firstWithSegments:] {
+	for _, commit := range released.Commits[firstWithSegments:] {
 		t.Run("release="+commit[:7], func(t *testing.T) {
 			conntest.SkipSlow(t, "builds a release, and starts etcd")
 			exe := released.Program(t, commit, "faultinject")
@@ -159,7 +159,7 @@ func (s *recorded) expectTTL(id clientv3.LeaseID, want int64) {
 // TestReleasedBesideSegments shares a destination with the releases that take backups, and know no segments.
 func TestReleasedBesideSegments(t *testing.T) {
 	t.Parallel()
-	for _, commit := range releasedCommits[firstWithBackups:firstWithSegments] {
+	for _, commit := range released.Commits[firstWithBackups:firstWithSegments] {
 		t.Run("release="+commit[:7], func(t *testing.T) {
 			s := newRecorded(t, sandbox.Options{Members: 3})
 			s.killRecorder()

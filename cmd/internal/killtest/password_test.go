@@ -47,7 +47,7 @@ func isLineOfDiff(line string) bool {
 func TestReleasedMaskedRunAborts(t *testing.T) {
 	t.Parallel()
 	s := newScenarioOn(t, sandbox.Options{Members: 3, Auth: true})
-	s.older = released.Program(t, releasedCommits[lastThatMasksNames], "faultinject")
+	s.older = released.Program(t, released.Commits[lastThatMasksNames], "faultinject")
 	out, id := s.killReplacing("etcd", s.findReplacePoint("P4 task.configure"))
 	if !strings.Contains(out, "demo-(sensitive)-2") {
 		t.Fatalf("the release has not masked the host's name:\n%s", out)

@@ -12,18 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// releasedCommits count as releases. Runs that they began go on with every later program.
-var releasedCommits = []string{
-	"ca1b7891582c44d3c210e1d34c4e8d51cfe88f16",
-	"832931c3a5f5555cf7f5e2dbaeb1add023d27b6f",
-	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
-	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
-	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
-	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
-	"bdfc2540d2d36b80a757bca8ddf6d970b1227506",
-}
-
-// Indexes into releasedCommits.
+// Indexes into released.Commits.
 const (
 	firstWithBackups   = 2
 	firstWithSegments  = 5
@@ -45,7 +34,7 @@ func TestResumeReleased(t *testing.T) {
 		"replace": resume(replaceScenario), "scale": resume(scaleScenario),
 		"restore": func(t *testing.T, exe string) { killRestoring(t, 100, 2, 3, restoreBegunBy(exe)) },
 	} {
-		for _, commit := range releasedCommits {
+		for _, commit := range released.Commits {
 			t.Run(playbook+"/release="+commit[:7], func(t *testing.T) {
 				conntest.SkipSlow(t, "kills and resumes for minutes")
 				t.Parallel()

@@ -3,8 +3,11 @@
 package released
 
 import (
+	"archive/zip"
+	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +16,33 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
+
+// Commits count as releases. Runs that they began go on with every later program.
+var Commits = []string{
+	"ca1b7891582c44d3c210e1d34c4e8d51cfe88f16",
+	"832931c3a5f5555cf7f5e2dbaeb1add023d27b6f",
+	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
+	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
+	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
+	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
+	"bdfc2540d2d36b80a757bca8ddf6d970b1227506",
+}
+
+// Playbooks returns the directory playbooks of a commit.
+func Playbooks(t testing.TB, commit string) fs.FS {
+	t.Helper()
+	requireCommit(t, commit)
+	const pack = `git -C "$(git rev-parse --show-toplevel)" archive --format=zip -0 "$1:playbooks"`
+	packed, err := exec.Command("sh", "-ec", pack, "sh", commit).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
 
 // Program returns the etcdplay of a commit, built with these tags.
 func Program(t testing.TB, commit, tags string) string {
@@ -41,9 +71,7 @@ func Build(t testing.TB, commit, name, script string, args ...string) string {
 	if _, err := os.Stat(file); err == nil {
 		return file
 	}
-	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
-		conntest.Skip(t, "this clone lacks the released commit "+commit+"; git fetch --unshallow gets it")
-	}
+	requireCommit(t, commit)
 	check(os.MkdirAll(dir, 0o755))
 	beside, err := os.MkdirTemp(dir, "building-")
 	check(err)
@@ -58,4 +86,11 @@ func Build(t testing.TB, commit, name, script string, args ...string) string {
 	}
 	check(os.Rename(built, file))
 	return file
+}
+
+func requireCommit(t testing.TB, commit string) {
+	t.Helper()
+	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
+		conntest.Skip(t, "this clone lacks the released commit "+commit+"; git fetch --unshallow gets it")
+	}
 }

@@ -6,7 +6,11 @@ variable "prepare_hosts" {
 }
 
 locals {
-  may_prepare = var.prepare_hosts && (cluster.install.allowed || cluster.certificates.ca_file != null)
+  # A copy or an extension may lack the task that installs, and then needs the checks for a bare host.
+  may_prepare = (
+    var.prepare_hosts && contains(run.tasks, "prepare_hosts")
+    && (cluster.install.allowed || cluster.certificates.ca_file != null)
+  )
 
   # The names of the hosts that prepare-host completes, and then checks itself.
   lacking_etcd         = local.may_prepare ? task.host_needs.install : []
