@@ -131,6 +131,20 @@ func (p *Pool) dialFromOthers(ctx context.Context, avoid engine.HostSpec, other 
 	return c, err
 }
 
+// noteIfProhibited records sshd's refusal at once. After a slow login, a request may give up before any other route has
+// been tried. It is then repeated, once for each host, as if a relay had taken its time.
+func (p *Pool) noteIfProhibited(host, addr string, err error) {
+	if !errors.Is(err, conn.ErrNoForwarding) {
+		return
+	}
+	p.routes.NoteProhibited(addr, &conn.NoRouteError{Host: host, Address: addr})
+	if _, isKnown := p.prohibiting.LoadOrStore(host, true); !isKnown {
+		done := make(chan struct{})
+		close(done)
+		p.routes.NoteRelayStart(done)
+	}
+}
+
 // dialAround connects to a member whose host prohibits forwarding.
 func (p *Pool) dialAround(ctx context.Context, own engine.HostSpec, onlyThere bool, addr string) (net.Conn, error) {
 	relay := func(ctx context.Context, addr string) (net.Conn, error) { return p.dialOwnRelay(ctx, own, addr) }

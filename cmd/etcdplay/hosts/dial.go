@@ -231,6 +231,7 @@ func (p *Pool) dialThroughOwner(ctx context.Context, own engine.HostSpec, addr s
 		go loopback()
 	}
 	to, err := host.Dial(ctx, addr)
+	p.noteIfProhibited(own.Name, addr, err)
 	if early && (err == nil || ctx.Err() != nil || isHostLost(err)) {
 		go func() {
 			if unused, err := loopback(); err == nil {
@@ -316,6 +317,7 @@ func (p *Pool) ensureConnected(ctx context.Context, c *connection, addr string) 
 // listens at addr does not matter.
 func (p *Pool) attemptConnecting(c *connection, a *attempt, addr string) {
 	to, err := c.host.Dial(context.Background(), addr)
+	p.noteIfProhibited(c.host.Name(), addr, err)
 	if err == nil {
 		a.conn = to
 	}

@@ -53,7 +53,8 @@ type Pool struct {
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
-	unanswered sync.Map // has the addresses at which nothing listened when their own host dialled last
+	prohibiting sync.Map // has the names of the hosts that have prohibited a forwarding
+	unanswered  sync.Map // has the addresses at which nothing listened when their own host dialled last
 
 	mu             sync.Mutex
 	connections    map[string]*connection // by host name
