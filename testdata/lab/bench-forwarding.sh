@@ -17,7 +17,7 @@ trap 'lab down; rm -rf "$work"' EXIT
 choose() {
 	local host disabled=yes rule=
 	[ "$1" != forwarding ] || disabled=no
-	[ "$1" != relay ] || rule='tcp dport != 22 drop;'
+	[ "$1" != relay ] || rule='ip daddr 10.240.0.0/24 tcp dport != 22 drop;'
 	for host in 1 2 3; do
 		lab on "$host" "echo DisableForwarding $disabled >/etc/ssh/sshd_config.d/00.conf; systemctl reset-failed ssh; systemctl restart ssh"
 	done
