@@ -5,12 +5,10 @@ package fetch
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 )
 
@@ -28,28 +26,6 @@ type File struct {
 // Remove removes the file.
 func (f File) Remove() {
 	_ = os.Remove(f.Path) // a leftover in the temporary directory is harmless
-}
-
-// Get stores the body of a URL in a temporary file with mode 0600. progress gets the number
-// of bytes so far, and their total or 0.
-func Get(ctx context.Context, client *http.Client, address string, progress func(done, total int64)) (File, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
-	if err != nil {
-		return File{}, err
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return File{}, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return File{}, fmt.Errorf("%s answered %s", address, resp.Status)
-	}
-	var done int64
-	return store(resp.Body, func(n int) {
-		done += int64(n)
-		progress(done, max(resp.ContentLength, 0))
-	})
 }
 
 // store copies r to a temporary file.
