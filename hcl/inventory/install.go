@@ -19,6 +19,7 @@ func installFields() []field {
 		{name: "version", ty: cty.String, check: checkVersion, def: "none", doc: "The version of etcd for a new cluster, such as 3.6.16. A host that joins gets the version of the members, and a restore that of the backup."},
 		{name: "source", ty: cty.String, check: checkSource, def: "the release archives of the etcd project", doc: "The URL, or the path on this machine, of a binary or a release archive. {version} and {arch} are replaced."},
 		{name: "sha256", ty: cty.String, check: checkSource, def: "SHA256SUMS beside the source", doc: "The SHA-256 of the source, or the path or URL of a file SHA256SUMS."},
+		{name: "binary", ty: cty.String, kind: engine.AbsPath, check: checkBinary, def: "where the other members have it, else /usr/local/bin/etcd", doc: "The path of etcd's binary on a host without a unit, such as /opt/bin/etcd. It counts only if no other member shows a path."},
 	}
 }
 
@@ -36,6 +37,7 @@ func certificatesFields() []field {
 
 var (
 	versionForm = lazyregexp.New(`^\d+\.\d+\.\d+(-[0-9A-Za-z.]+)?$`)
+	binaryForm  = lazyregexp.New(`^(/[\w.+-]+)+/etcd$`)
 	sumForm     = lazyregexp.New(`^[0-9a-fA-F]{64}$`)
 )
 
@@ -51,6 +53,14 @@ func checkSource(s string) string {
 		return quoted(s) + " is not a path or a URL. Only {version} and {arch} are replaced."
 	}
 	return ""
+}
+
+// checkBinary accepts only paths that need no quotes in a unit.
+func checkBinary(s string) string {
+	if binaryForm.MatchString(s) {
+		return ""
+	}
+	return quoted(s) + " is not a plain path that ends in /etcd. Write for example /opt/bin/etcd, without spaces or special characters."
 }
 
 // checkFileName does not quote the value, which may be a key.
@@ -76,7 +86,7 @@ func (r *reader) readInstall(b *hclsyntax.Block, place diag.Place) *engine.Insta
 		}
 		return r.localPath(o, name)
 	}
-	return &engine.Install{Version: o.stringOr("version", ""), Source: locate("source"), SHA256: locate("sha256")}
+	return &engine.Install{Version: o.stringOr("version", ""), Source: locate("source"), SHA256: locate("sha256"), Binary: o.stringOr("binary", "")}
 }
 
 func (r *reader) readCertificates(b *hclsyntax.Block, place diag.Place) *engine.Certificates {

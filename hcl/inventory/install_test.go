@@ -33,9 +33,11 @@ func TestInstallDefaults(t *testing.T) {
 
 func TestInstallErrors(t *testing.T) {
 	for block, want := range map[string]string{
-		`install { version = "3.6" }`:         "all three numbers",
-		`install { source = "/{release}" }`:   "Only {version} and {arch}",
-		`certificates { ca_file = "ca.pem" }`: "exactly one of",
+		`install { binary = "/opt/bin" }`:                                                  "ends in /etcd",
+		`install { binary = "/opt/a b/etcd" }`:                                             "ends in /etcd",
+		`install { version = "3.6" }`:                                                      "all three numbers",
+		`install { source = "/{release}" }`:                                                "Only {version} and {arch}",
+		`certificates { ca_file = "ca.pem" }`:                                              "exactly one of",
 		strings.Replace(certificatesBlock, "ca-key.pem", "-----BEGIN PRIVATE KEY-----", 1): "holds no certificate and no key",
 	} {
 		_, found := Load("/site/inventory.hcl", []byte("inventory { language = 1 }\nconnection \"ssh\" {}\n"+clusterWith(block)))

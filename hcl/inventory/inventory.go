@@ -140,6 +140,7 @@ func (inv *Inventory) ReachedAs(later *Inventory, cluster string) *Inventory {
 	c := *old
 	for _, spec := range []*engine.Cluster{&c.spec, &c.stated} {
 		spec.TLS, spec.Auth = now.spec.TLS, now.spec.Auth
+		spec.Install = withMirrorSecrets(spec.Install, now.spec.Install)
 	}
 	out.replaceCluster(&c)
 	return &out

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
-// usualBinary is where etcd is installed if neither a unit nor another member says otherwise.
+// usualBinary is where etcd is installed if no unit, no other member and no install block says otherwise.
 const usualBinary = "/usr/local/bin/etcd"
 
 // lacks is what a host does not have of an installation.
@@ -59,6 +59,8 @@ func readLacks(ctx context.Context, r conn.Reader, c engine.Cluster, binary stri
 	k.Account = len(missing) > 0
 	if !k.Unit {
 		binary = k.start.Program()
+	} else if c.Install != nil {
+		binary = cmp.Or(binary, c.Install.Binary)
 	}
 	isPlain := k.Unit || (!k.start.InContainer() && proc.HasEtcdName(binary))
 	if err != nil || !isPlain {

@@ -218,7 +218,7 @@ func describeRefusal(c engine.Cluster, hosts []hostNeeds, like pattern) string {
 		lines = append(lines, `  # source = "/srv/etcd/{version}/etcd" # default: a download`, "}")
 	}
 	if needsSource {
-		lines = append(lines, "certificates {", `  ca_file     = "ca.pem"`, `  ca_key_file = "ca-key.pem"`, "}")
+		lines = append(lines, "certificates {", `  ca_file     = "~/etcd-ca/ca.pem"`, `  ca_key_file = "~/etcd-ca/ca-key.pem"`, "}")
 	}
 	text := strings.Join(sentences, " ")
 	if lines == nil {

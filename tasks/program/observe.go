@@ -85,7 +85,7 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 	} else if spots, err = s.readSpots(ctx, l.Host, s.Owner.Files); err != nil { // the unit may start them through a link
 		return s, err
 	}
-	return s.checkRoom(l.Host.Name(), spots), nil
+	return s.checkRoom(l.Host.Name(), spots, ""), nil
 }
 
 // sumOnHost returns the SHA-256 of a program.

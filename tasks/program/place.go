@@ -108,18 +108,19 @@ func (s state) readSpots(ctx context.Context, r conn.Reader, files []string) (ma
 var networks = []string{"nfs", "cifs", "smb", "ceph", "afs", "v9fs", "gfs", "ocfs", "lustre", "gpfs"}
 
 // checkRoom refuses a host that cannot take the items.
-func (s state) checkRoom(host string, spots map[string]spot) state {
+// otherPath replaces the advice to change the unit, unless it is empty.
+func (s state) checkRoom(host string, spots map[string]spot, otherPath string) state {
 	for _, i := range s.Items {
 		at := spots[i.Path]
 		if slices.ContainsFunc(networks, func(n string) bool { return strings.HasPrefix(at.system, n) }) {
-			return s.refuse("change the unit to start a binary on a local file system",
+			return s.refuse(cmp.Or(otherPath, "change the unit to start a binary on a local file system"),
 				"%s on %s is on a file system of the type %s, so other hosts may start etcd from there too", i.Path, host, at.system)
 		}
 		for _, file := range []string{i.Path, i.File} {
 			dir := path.Dir(file)
 			switch at := spots[file]; {
 			case !at.writable && at.root:
-				return s.refuse("change the unit to start etcd from a writable directory, such as /opt/bin, or from a container",
+				return s.refuse(cmp.Or(otherPath, "change the unit to start etcd from a writable directory, such as /opt/bin, or from a container"),
 					"%s on %s is read-only", dir, host)
 			case !at.writable:
 				return s.refuse("log in as root, or set become in the inventory's connection", "the login user has no permission to write to %s on %s", dir, host)

@@ -40,7 +40,7 @@ func prepareType() *engine.Type {
 
 type prepareArgs struct {
 	Version  string `play:"version,nosecret" default:"version of the install block" doc:"The version to install, such as 3.6.16."`
-	Binary   string `play:"binary,nosecret" default:"an etcd in systemd's PATH, else /usr/local/bin/etcd" doc:"The path of the binary, for a host without a unit."`
+	Binary   string `play:"binary,nosecret" default:"binary of the install block, else an etcd in systemd's PATH, else /usr/local/bin/etcd" doc:"The path of the binary, for a host without a unit."`
 	OnlyMask bool   `play:"only_mask" default:"false" doc:"Install nothing, and only mask the unit. This is for a host that lacks only its certificates."`
 }
 
@@ -124,7 +124,7 @@ func observePrepare(ctx context.Context, l engine.Look, a prepareArgs) (s prepar
 		return s.refuse(`write it into the install block of the inventory, such as version = "3.6.16"`, "nothing shows which version of etcd %s needs", host)
 	case k.Binary:
 		s.Version = wanted
-		return s.chooseBinaries(ctx, l)
+		return s.chooseBinaries(ctx, l, adviseOtherPath(k, a))
 	case !k.Unit:
 		return s, nil
 	case k.Version == "":
@@ -136,8 +136,19 @@ func observePrepare(ctx context.Context, l engine.Look, a prepareArgs) (s prepar
 	return s, nil
 }
 
-// chooseBinaries adds etcd, and those of its tools that the source has and the host lacks.
-func (s prepareState) chooseBinaries(ctx context.Context, l engine.Look) (prepareState, error) {
+// adviseOtherPath says what to do if the binary's directory cannot be used; "" if the host's unit names that directory.
+func adviseOtherPath(k lacks, a prepareArgs) string {
+	switch {
+	case !k.Unit:
+		return ""
+	case a.Binary != "":
+		return "make that directory local and writable, because the host gets the unit of the other members, which starts etcd from there"
+	}
+	return `name a writable path on a local file system in the install block of the inventory, such as binary = "/opt/bin/etcd"`
+}
+
+// chooseBinaries adds etcd, and those of its tools that the source has and the host lacks. otherPath is as for checkRoom.
+func (s prepareState) chooseBinaries(ctx context.Context, l engine.Look, otherPath string) (prepareState, error) {
 	r := state{How: binary, Program: s.Lacks.Path, Tools: tools, arch: s.Lacks.arch, linux: true}
 	r, err := r.chooseRelease(ctx, l, s.source(l.Cluster.Install))
 	s.Release = r
@@ -146,7 +157,7 @@ func (s prepareState) chooseBinaries(ctx context.Context, l engine.Look) (prepar
 	}
 	spots, err := r.readSpots(ctx, l.Host, lists.FlatMap(r.Items, func(i item) []string { return []string{i.Path, i.File} }))
 	r.Items = slices.DeleteFunc(r.Items, func(i item) bool { return spots[i.Path].exists })
-	s.Release = r.checkRoom(l.Host.Name(), spots)
+	s.Release = r.checkRoom(l.Host.Name(), spots, otherPath)
 	return s, err
 }
 

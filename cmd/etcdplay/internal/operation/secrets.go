@@ -36,7 +36,7 @@ func (b *Binding) separateSecrets() {
 const removedURL = "https://removed.invalid"
 
 // copies returns the files that the run's folder keeps. They do not have the URLs of notices,
-// which may be secrets: these are always taken from the inventory itself. A file with sensitive values
+// which may be secrets, nor the credentials of a mirror: these are always taken from the inventory itself. A file with sensitive values
 // is not among them.
 func (b *Binding) copies() map[string][]byte {
 	kept := maps.Clone(b.Sources)
@@ -45,6 +45,7 @@ func (b *Binding) copies() map[string][]byte {
 			delete(kept, path)
 		}
 	}
+	maps.Copy(kept, b.Bound.WithoutMirrorSecrets())
 	for _, n := range b.Program.Notices {
 		RemoveURL(kept, b.inventoryFiles, n.URL)
 	}
