@@ -35,6 +35,9 @@ func ParseChain(text []byte) (all Chain, err error) {
 			continue
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
+		if err != nil && hasExplicitCurve(block.Bytes) {
+			return nil, errors.New(explicitCurve + "; create the key and the certificate again, and give openssl the option -pkeyopt ec_param_enc:named_curve")
+		}
 		if err != nil {
 			return nil, fmt.Errorf("is damaged in certificate %d: %w", len(all)+1, err)
 		}

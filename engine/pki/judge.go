@@ -183,6 +183,21 @@ func (all Chain) verify(roots *x509.CertPool, usage x509.ExtKeyUsage, at time.Ti
 	return all[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: all[1:].Pool(), KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: at})
 }
 
+// FindCAWithoutKeyUsage returns the subject of a CA between the certificate and the roots that has no key usage, which
+// strict clients require. It returns "" if there is a way to the roots without such a CA, or if no way is known.
+func (all Chain) FindCAWithoutKeyUsage(roots *x509.CertPool) (subject string) {
+	ways, _ := all.verify(roots, x509.ExtKeyUsageAny, time.Now()) // there is no way after an error
+	for _, way := range ways {
+		issuers := way[1:]
+		i := slices.IndexFunc(issuers, func(c *x509.Certificate) bool { return c.KeyUsage == 0 })
+		if i < 0 {
+			return ""
+		}
+		subject = issuers[i].Subject.String()
+	}
+	return subject
+}
+
 // FindLimit returns the authority with whose end the certificate is refused, also if that has passed; nil if it is not
 // known. Of several ways to the roots, the one counts that lasts longest.
 func (all Chain) FindLimit(roots *x509.CertPool) Chain {

@@ -38,6 +38,9 @@ func ParseKey(text []byte) (crypto.Signer, error) {
 		if signer, ok := key.(crypto.Signer); ok {
 			return signer, nil
 		}
+		if hasExplicitCurve(block.Bytes) {
+			return nil, errors.New(explicitCurve + "; convert the key with openssl ec -param_enc named_curve")
+		}
 		return nil, errors.New("cannot be used: it is damaged, or not an RSA, ECDSA or Ed25519 key in a format that openssl writes")
 	}
 	return nil, errors.New("contains no PEM private key" + describeNonPEM(text))

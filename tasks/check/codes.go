@@ -113,6 +113,8 @@ var codes = []Code{
 	{"memory-high", "A member uses far more memory than its database explains, or than the other members use.", ""},
 	{"v2-keys", "The cluster has keys of the v2 API. No snapshot or backup contains them, and etcd 3.6 has no v2 API.", ""},
 	{"simple-tokens", "Authentication is on, with etcd's default tokens. A member forgets them when it restarts, and its clients have to authenticate again.", ""},
+	{"open-to-network", "A member listens for clients at an address other than loopback, and asks for neither a password nor a client certificate. Only a firewall keeps others from writing.", ""},
+	{"ca-key-usage", "The CA of the members' certificates has no key usage extension. etcd accepts that, but strict clients such as Python 3.13 do not.", ""},
 	{"auth-off", "The inventory has credentials, but authentication is off, as after the restore of an older backup. Every client can read and write everything.", ""},
 	{"http-open", "The members serve clients with http and https on the same port. Whoever reaches it needs no certificate.", ""},
 	{"even-voters", "With an even number of voters, the cluster tolerates no more failures than with one voter less.", ""},

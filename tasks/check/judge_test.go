@@ -63,6 +63,16 @@ func TestJudge(t *testing.T) {
 			want:   "note auth-off cluster", cause: "authentication is off", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
 			command: "etcdplay run enable-auth",
 		},
+		"open to the network": {
+			change: func(f *fixture) { f.OpenURLs = []string{"http://10.0.0.1:2379"} },
+			want:   "note open-to-network cluster", cause: "Anybody who can connect to http://10.0.0.1:2379", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
+		},
+		"a CA without key usage": {
+			change: func(f *fixture) {
+				f.Members[0].Certificates = []etcd.Certificate{{Until: f.Now.AddDate(1, 0, 0), CAWithoutKeyUsage: "CN=ca"}}
+			},
+			want: "note ca-key-usage cluster", cause: "The CA CN=ca has no key usage", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
+		},
 		"simple tokens": {
 			change: func(f *fixture) { f.SimpleTokens = true },
 			want:   "note simple-tokens cluster", cause: "each restart of a member invalidates its clients' tokens", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",

@@ -46,6 +46,7 @@ func readCertificate(ctx context.Context, a *access.Cluster, url string) *Certif
 	if leaf.VerifyHostname(config.ServerName) != nil && !c.Automatic {
 		c.WrongName = config.ServerName
 	}
+	c.CAWithoutKeyUsage = answer.Shown.FindCAWithoutKeyUsage(config.RootCAs)
 	for _, limit := range answer.Shown.FindLimit(config.RootCAs) {
 		c.Authority, c.AuthorityUntil = limit.Subject.String(), limit.NotAfter
 	}

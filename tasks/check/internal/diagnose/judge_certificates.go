@@ -21,6 +21,7 @@ func (j *judge) judgeCertificates() {
 	}
 	expiring := j.judgeExpiry()
 	j.judgeCAs()
+	j.judgeKeyUsage()
 	if j.Client.TLS.OnHosts {
 		j.judgeClientCertificatesOnHosts(expiring)
 	} else {
@@ -88,6 +89,21 @@ func (j *judge) judgeCAs() {
 			f.require(NeedCertificate, expired...)
 		}
 		j.offerRotation(f)
+	}
+}
+
+// judgeKeyUsage leaves out peer certificates, because etcd itself accepts a CA without key usage.
+func (j *judge) judgeKeyUsage() {
+	var names []string
+	for _, p := range j.ListPresented() {
+		for _, c := range p.Certificates {
+			if !c.Peer && c.CAWithoutKeyUsage != "" {
+				names = lists.AppendNew(names, c.CAWithoutKeyUsage)
+			}
+		}
+	}
+	for _, name := range names {
+		j.add(Note, "ca-key-usage", wholeCluster, CALacksKeyUsage{name})
 	}
 }
 

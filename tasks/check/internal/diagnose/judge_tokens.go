@@ -1,9 +1,12 @@
 package diagnose
 
-// judgeTokens is for authentication that is off against the inventory, or has etcd's default tokens.
+// judgeTokens is for authentication that is off, or has etcd's default tokens.
 func (j *judge) judgeTokens() {
 	if j.LoginUnused {
 		j.add(Note, "auth-off", wholeCluster, AuthOff{}).show(j.newRemedy(LosesNothing, "enable-auth"))
+	}
+	if len(j.OpenURLs) > 0 {
+		j.add(Note, "open-to-network", wholeCluster, OpenToNetwork{j.OpenURLs})
 	}
 	if !j.SimpleTokens {
 		return

@@ -281,6 +281,12 @@ type (
 	HTTPOpen struct{}
 	// AuthOff is an inventory with credentials that the cluster does not ask for.
 	AuthOff struct{}
+
+	// OpenToNetwork is a cluster that accepts writes from other machines without any credentials.
+	OpenToNetwork struct{ URLs []string }
+
+	// CALacksKeyUsage is a CA that strict clients refuse.
+	CALacksKeyUsage struct{ Name string }
 	// V2Keys are in no backup.
 	V2Keys struct{ Count int }
 	// SimpleTokens do not survive a restart.

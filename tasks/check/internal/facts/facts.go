@@ -30,6 +30,7 @@ type Facts struct {
 	LiveV2Keys     int             // that a member is seen to have, if one serves; see also Host.V2
 	KeyComparisons []KeyComparison `json:",omitempty"` // only if serving voters disagree
 	LeftOut        LeftOut         `json:",omitzero"`
+	OpenURLs       []string        `json:",omitempty"` // at which other machines can write without credentials
 	Strays         []Stray
 	Instances      []Instance `json:",omitempty"` // set if the endpoints lead to several clusters with the same IDs
 	Move           Move

@@ -173,6 +173,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 		return err
 	}
 	g.compareCertificates()
+	f.OpenURLs = listOpenURLs(f)
 	if o.HasHooks && l.StateDir != "" && o.Recent.mayHave(l.Cluster.Name) {
 		f.LeftHooks = runs.ListLeftHooks(l.StateDir, l.Cluster.Name)
 	}

@@ -48,6 +48,8 @@ type Certificate struct {
 	AuthorityUntil time.Time
 	Automatic      bool // etcd has made it itself, and nobody verifies it
 
+	CAWithoutKeyUsage string `json:",omitempty"` // the subject of such a CA above the certificate
+
 	Accepts pki.Subjects `json:"-"` // the authorities that the member has loaded
 }
 
