@@ -108,6 +108,8 @@ phase "survey" {
     error_message = "The hosts have different versions of etcd: ${join(", ", [for name, r in task.hosts : "${name} ${r.version}"])}. Install the same version on all of them."
   }
 
+  task "etcd_peer_ports" "peer_ports" {}
+
   task "stat" "above_data" {
     path   = dirname(cluster.data_dir)
     follow = true
@@ -159,6 +161,7 @@ phase "form" {
 
   # Checked again just before the first change, and again when an interrupted run resumes.
   task "etcd_host" "clean" {
+    token              = local.token
     listen_peer_urls   = target.member.listen_peer_urls
     listen_client_urls = target.member.listen_client_urls
     etcd               = var.etcd
@@ -172,8 +175,14 @@ phase "form" {
     error_message = "A host has changed since the survey. ${join(" ", [for name, r in task.clean : "${name}: ${join("; ", r.why)}." if !r.ready])}"
   }
 
+  # Members that have the data of an earlier attempt do not register again.
+  task "etcd_attempt" "registered" {
+    when  = var.method == "discovery"
+    token = local.token
+  }
+
   task "etcd_discovery" "registry" {
-    when      = var.method == "discovery"
+    when      = var.method == "discovery" && !anytrue([for r in task.registered : r.own == true])
     on        = cluster.members[0]
     api       = local.discovery_api
     size      = local.size
@@ -186,7 +195,7 @@ phase "form" {
     key_file  = var.discovery_key_file
   }
 
-  # Creates the data directory, and gives its parent to root.
+  # Creates the data directory, and gives its parent to root. Sets local.continues if an earlier attempt has left data.
   include "bootstrap/directories" {}
 
   # Writes the site's own drop-in or environment file, if it has one.
@@ -194,7 +203,7 @@ phase "form" {
 
   # The settings go where the unit reads them. Only Container Linux gets the drop-in from the template.
   task "etcd_configure" "configure" {
-    when                  = !local.has_own_new_file[target.name]
+    when                  = !local.has_own_new_file[target.name] && !local.continues
     bootstraps            = true
     member                = local.members[target.name]
     initial_cluster_state = "new"

@@ -26,7 +26,7 @@ var subjects = []struct{ title, names string }{
 	{"Steps of configure", "etcd_configure_undo etcd_configure_done"},
 	{"Steps of move-data", "etcd_data_prepare etcd_data_move"},
 	{"Steps of renewals", "certificate_files certificate_trust certificate_stage certificate_handshakes certificate_switch certificate_authority"},
-	{"Steps of bootstrap", "etcd_host etcd_package etcd_peers etcd_srv etcd_discovery etcd_review"},
+	{"Steps of bootstrap", "etcd_host etcd_package etcd_peers etcd_peer_ports etcd_attempt etcd_srv etcd_discovery etcd_review"},
 	{"v2 API", "etcd2_health etcd2_members etcd2_member_add etcd2_member_update etcd2_member_remove etcd2_data etcd2_backup etcd2_force_new_cluster etcd2_proxies"},
 }
 

@@ -42,6 +42,7 @@ type HostArgs struct {
 	Unit    *string  `play:"unit,unit,nosecret" default:"cluster.unit" doc:"The unit of the member."`
 	DataDir *string  `play:"data_dir,abspath,nosecret" default:"cluster.data_dir" doc:"The member's data directory."`
 	Gets    *string  `play:"gets,nosecret" default:"none" doc:"The version of etcd that a later task installs. The host then need not have the unit or the binary yet."`
+	Token   string   `play:"token,nosecret" default:"none" doc:"The initial cluster token of this run. A member with that token is from an earlier attempt, so its process, its data and its addresses are accepted."`
 	Etcd    *string  `play:"etcd,abspath,nosecret" default:"the one that the unit runs" doc:"The etcd binary on the host, which is run to get its version. By default, the version is the unit's ETCD_IMAGE_TAG, or that of the etcd binary that the unit starts, directly or with a wrapper."`
 }
 
@@ -67,6 +68,10 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 	if err != nil {
 		return s, err
 	}
+	isOwn, err := isOfAttempt(ctx, l.Host, h, c.DataDir, a.Token)
+	if err != nil {
+		return s, err
+	}
 	u := h.Unit
 	lacksUnit := h.NoUnit || u.LoadState == "not-found"
 	switch {
@@ -75,6 +80,8 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 		s.addObstacle("there is no unit %s; install etcd first, or correct the unit's name in the inventory", c.Unit)
 	case u.LoadState != "loaded":
 		s.addObstacle("the unit %s is %s", c.Unit, u.LoadState)
+	case !h.IsStopped() && isOwn:
+		a.Peers, a.Clients = nil, nil
 	case !h.IsStopped():
 		s.addObstacle("%s is %s", c.Unit, u.ActiveState)
 	}
@@ -90,7 +97,8 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 	if err != nil {
 		return s, err
 	}
-	if s.Data = len(entries) > 0; s.Data {
+	s.Data = len(entries) > 0
+	if s.Data && !isOwn {
 		s.addObstacle("there is data in %s (%s)", c.DataDir, strings.Join(entries, ", "))
 	}
 	for _, f := range a.Needs {
@@ -102,7 +110,7 @@ func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, e
 	}
 	route.Admit(l, slices.Concat(a.Peers, a.Clients)...)
 	taken := s.checkAddresses(ctx, l.Host, a)
-	if u.ActiveState == "active" && s.Data {
+	if u.ActiveState == "active" && s.Data && !isOwn {
 		taken = slices.DeleteFunc(taken, func(u string) bool { return slices.Contains(a.Peers, u) })
 		s.Untouched = servesUntouchedCluster(ctx, l.Host.Dial, append(taken, etcdflags.DefaultClientURL))
 	}
@@ -115,7 +123,7 @@ func (s *hostState) addObstacle(format string, args ...any) {
 }
 
 // listDataDir returns the names in a data directory, except lost+found, which a separate
-// file system has.
+// file system has, and what a failed bootstrap has set aside in such a file system.
 func listDataDir(ctx context.Context, h conn.Reader, dir string) ([]string, error) {
 	i, err := h.Stat(ctx, dir)
 	switch {
@@ -128,6 +136,7 @@ func listDataDir(ctx context.Context, h conn.Reader, dir string) ([]string, erro
 	}
 	infos, err := h.ReadDir(ctx, dir)
 	names := lists.Map(infos, func(i conn.Info) string { return path.Base(i.Path) })
+	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, "member.half-made-") })
 	return lists.Without(names, "lost+found"), err
 }
 
@@ -144,7 +153,11 @@ func (s *hostState) checkAddresses(ctx context.Context, h conn.Reader, a HostArg
 		}
 	}
 	for _, u := range a.Reaches {
-		if _, err := dialer(h.Dial).checkListening(ctx, u); err != nil {
+		_, err := dialer(h.Dial).checkListening(ctx, u)
+		if errors.Is(err, conn.ErrNoForwarding) && tryPortWithBash(ctx, h, u) == portOpen {
+			continue
+		}
+		if err != nil {
 			s.Unreached = append(s.Unreached, u)
 			s.addObstacle("the host cannot connect to %s: %v", u, err)
 		}
@@ -170,6 +183,9 @@ func planHost(p engine.Planning, a HostArgs, s hostState) (engine.Planned, HostR
 		return engine.Planned{Summary: "whether a member can be created here"}, HostResults{}
 	}
 	planned := engine.Planned{Summary: "etcd " + s.Version + ", no data, addresses free"}
+	if s.Data {
+		planned.Summary = "etcd " + s.Version + ", with the data of an earlier attempt"
+	}
 	if !s.Ready {
 		planned.Summary = strings.Join(s.Why, "; ")
 	}

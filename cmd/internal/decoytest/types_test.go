@@ -26,7 +26,7 @@ var withoutRequests = strings.Fields(`
 	assert confirm playbook wait clock exec http
 	file directory stat upload download move remove chown systemd_dropin systemd_timer systemd_journal
 	certificate_files certificate_trust certificate_stage certificate_handshakes certificate_switch certificate_authority
-	etcd_certificates etcd_host etcd_peers etcd_srv etcd_discovery
+	etcd_certificates etcd_host etcd_peers etcd_peer_ports etcd_attempt etcd_srv etcd_discovery
 	etcd_needs etcd_install etcd_installed etcd_upgrade_check etcd_program_send etcd_program
 	etcd_backup_begin etcd_backup_store etcd_backup_prune etcd_backup_done etcd_backup_remove
 	etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_restore etcd_survivor etcd_salvage`)

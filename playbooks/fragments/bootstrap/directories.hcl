@@ -1,3 +1,8 @@
+# If the rescue has kept the data of an earlier attempt, the members continue with that data and their membership.
+task "etcd_attempt" "earlier_attempt" { token = local.token }
+
+locals { continues = anytrue([for r in task.earlier_attempt : r.own]) }
+
 # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
 # parent of the data directory that way.
 task "directory" "own_above_data" {

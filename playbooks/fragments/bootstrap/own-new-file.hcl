@@ -3,7 +3,7 @@ locals { writes_whole_files = run.extended && cluster.layout != "other" }
 
 # For a site that writes the whole file on each host: override content of one of these.
 task "systemd_dropin" "begin_new" {
-  when  = cluster.layout != "debian"
+  when  = cluster.layout != "debian" && !local.continues
   name  = cluster.dropin
   state = "present"
   content = !local.writes_whole_files ? null : templatefile("templates/etcd-member-new.conf.tmpl", {
@@ -15,7 +15,7 @@ task "systemd_dropin" "begin_new" {
 }
 
 task "file" "begin_new_variables" {
-  when = cluster.layout == "debian"
+  when = cluster.layout == "debian" && !local.continues
   path = cluster.env_file
   content = !local.writes_whole_files ? null : templatefile("templates/etcd-new.default.tmpl", {
     name     = target.member.name
@@ -32,8 +32,8 @@ locals {
   ) }
 }
 
-# The site's file has the membership, so only the settings of the inventory are added.
+# The site's file or an earlier attempt has set the membership, so only the settings of the inventory are added.
 task "etcd_configure" "begin_new_settings" {
-  when     = local.has_own_new_file[target.name] && length(cluster.settings[target.name]) > 0
+  when     = (local.has_own_new_file[target.name] || local.continues) && length(cluster.settings[target.name]) > 0
   settings = { for flag, value in cluster.settings[target.name] : flag => value if flag != "initial-cluster-state" }
 }
