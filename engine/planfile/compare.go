@@ -244,6 +244,7 @@ func (ds *differences) compareStep(then, now *Step) {
 		return // a plan in which it does not hold ends there
 	}
 	ds.compareAttributes(then.Address+": argument ", then.Args, now.Args)
+	ds.compareOutlines(then.Outline, now.Outline)
 	if then.Adapts || then.Effect == engine.Read {
 		return
 	}

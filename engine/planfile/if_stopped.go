@@ -28,7 +28,7 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 	}
 	left := 0 // changes that are still to come
 	for i := range p.Entries {
-		if e := &p.Entries[i]; e.Halfway != nil && e.Place != engine.InRescue {
+		if e := &p.Entries[i]; isOutlinedLoop(e) || (e.Halfway != nil && e.Place != engine.InRescue) {
 			left++
 		}
 	}
@@ -37,6 +37,13 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 	last := ""
 	for i := 0; i < len(p.Entries); {
 		rounds := p.Entries[i : i+runs.CountRounds(p.Entries[i:])]
+		if o := rounds[0].Outline; o != nil && o.Lowest != nil {
+			each[i] = "From this step on, the plan cannot say which members serve. " + advice.Inline("check") + " shows their state."
+			break
+		}
+		if isOutlinedLoop(&rounds[0]) {
+			left--
+		}
 		if e := &rounds[0]; e.Kind != runs.TaskEntry || e.Skipped || e.Place == engine.InRescue {
 			i++
 			continue

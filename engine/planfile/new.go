@@ -156,6 +156,9 @@ func (w writer) step(e runs.Entry) (Step, error) {
 		s.Rules = append(s.Rules, c)
 	}
 	var err error
+	if s.Outline, err = w.outline(e.Outline); err != nil {
+		return Step{}, err
+	}
 	if s.Args, err = encodeValue(redact.MarkArguments(w.scrub, e.Definition, withoutNulls(e.Args))); err != nil {
 		return Step{}, err
 	}

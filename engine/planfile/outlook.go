@@ -1,6 +1,7 @@
 package planfile
 
 import (
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -31,7 +32,7 @@ func NewOutlook(p *runs.Plan, expect func(e *runs.Entry) *Expected) *Outlook {
 // an answer.
 type Forecast struct {
 	Takes   time.Duration
-	Exposed time.Duration // of it, in which the cluster cannot tolerate a failure
+	Exposed time.Duration // of it, in which the cluster cannot tolerate a failure; zero if that is not known
 	Unsure  bool          // some of it depends on the size of data that the plan does not know
 	Tasks   int           // how many tasks are left
 }
@@ -47,6 +48,7 @@ func SumUp(p *runs.Plan, expected []*Expected, done func(e *runs.Entry) bool) Fo
 		exposed := now.IsExposed()
 		for j := i; j < i+n; j++ {
 			e, x := &p.Entries[j], expected[j]
+			f.Unsure = f.Unsure || (e.Kind == runs.CallEntry && isOutlinedLoop(e) && !done(e))
 			if x == nil || e.Place == engine.InRescue {
 				continue
 			}
@@ -68,6 +70,9 @@ func SumUp(p *runs.Plan, expected []*Expected, done func(e *runs.Entry) bool) Fo
 			f.Exposed += takes
 		}
 		i += n
+	}
+	if slices.ContainsFunc(p.Entries, func(e runs.Entry) bool { return e.Outline != nil && e.Outline.Lowest != nil }) {
+		f.Exposed = 0 // the sum would be too low
 	}
 	return f
 }

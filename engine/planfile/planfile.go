@@ -139,6 +139,7 @@ type Step struct {
 	Before   *world.Budget `json:"before,omitempty"`
 	After    *world.Budget `json:"after,omitempty"`
 	During   *world.Budget `json:"during,omitempty"`
+	Outline  *Outline      `json:"outline,omitempty"`
 	// Args and Results are objects without the attributes that are null.
 	Args    *Value `json:"args,omitempty"`
 	Results *Value `json:"results,omitempty"` // as predicted

@@ -81,6 +81,9 @@ func (s *Step) entry() (runs.Entry, error) {
 		e.Diff, e.Diffs = &e.Diffs[0], nil
 	}
 	var err error
+	if e.Outline, err = s.Outline.restore(); err != nil {
+		return runs.Entry{}, err
+	}
 	if e.Args, err = decodeOptional(s.Args); err != nil {
 		return runs.Entry{}, err
 	}

@@ -23,6 +23,7 @@ import (
 type (
 	Plan          = planner.Plan
 	Entry         = planner.Entry
+	Outline       = planner.Outline
 	Cleanup       = planner.Cleanup
 	EntryKind     = planner.EntryKind
 	PlannedOutput = planner.PlannedOutput

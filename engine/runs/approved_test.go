@@ -57,3 +57,46 @@ func TestRunKeepsToApprovedPlan(t *testing.T) {
 	wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitRefused)
 	want(t, "effects", b.effects("one", "other"), "one=1 other=0")
 }
+
+// TestRunKeepsToOutline: in a loop whose rounds the plan does not know, an approved run makes only the outlined
+// changes. A plan of an earlier release has no outline, and leaves the loop open.
+func TestRunKeepsToOutline(t *testing.T) {
+	for name, c := range map[string]struct {
+		task, key, host string // of the change that the run comes to
+		isOldPlan       bool
+		code            int
+		effects         string
+	}{
+		"as outlined":    {"in", "one", "a", false, ExitOK, "one=1 other=0"},
+		"other task":     {"new", "one", "a", false, ExitRefused, "one=0 other=0"},
+		"other argument": {"in", "other", "a", false, ExitRefused, "one=0 other=0"},
+		"other host":     {"in", "one", "b", false, ExitRefused, "one=0 other=0"},
+		"old plan":       {"new", "other", "b", true, ExitOK, "one=0 other=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t)
+			inner := b.add("in", "one")
+			inner.On = onHost("a")
+			call := b.call("each", "k")
+			call.Call.Outputs = nil
+			call.Call.Bind = func(cty.Value, *engine.Scope) (*engine.Program, engine.Diagnostics) {
+				return b.program(&engine.Phase{Tasks: []*engine.Task{inner}}), nil
+			}
+			rounds := call.ForEach
+			call.ForEach = lit(cty.UnknownVal(cty.List(cty.String)))
+			p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("first", "first"), call}})
+			approved, err := MakePlan(t.Context(), p, b.env)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c.isOldPlan {
+				approved.Entries[len(approved.Entries)-1].Outline = nil
+			}
+			b.env.Approved, call.ForEach = approved, rounds
+			inner = b.add(c.task, c.key)
+			inner.On = onHost(c.host)
+			wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), c.code)
+			want(t, "effects", b.effects("one", "other"), c.effects)
+		})
+	}
+}

@@ -178,7 +178,9 @@ func planPicture(t *tree, before world.Budget) *picture {
 	if known {
 		p.Ticks = a.ticks()
 	}
-	p.addMembers(plannedLevels(slots, before, planBegins.Add(total)), a)
+	if !t.hasOutlinedBudget {
+		p.addMembers(plannedLevels(slots, before, planBegins.Add(total)), a)
+	}
 	return p
 }
 

@@ -48,6 +48,9 @@ type tree struct {
 	phases map[string]*group // by path and name
 	stages []runs.Stage
 	last   *group // of the phase or step before; a hook belongs there
+
+	hasOutlinedBudget bool // the planned budgets of the steps are incomplete
+	hasOutlinedCall   bool // a call may make changes that are not among the steps
 }
 
 func newTree(plan *planfile.Plan, run *runs.Record) *tree {
@@ -88,6 +91,10 @@ func (t *tree) addPlan(steps []planfile.Step) {
 	phases := map[string]*group{} // the last one, by path
 	for i := range steps {
 		s := &steps[i]
+		if s.Outline != nil {
+			t.hasOutlinedBudget = t.hasOutlinedBudget || s.Outline.Lowest != nil
+			t.hasOutlinedCall = t.hasOutlinedCall || (s.Kind == runs.CallEntry && len(s.Outline.Changes) > 0)
+		}
 		path := runs.CallPath(s.Address)
 		switch isHook := runs.IsHook(s.Address); {
 		case isHook && s.Kind == runs.CallEntry: // its tasks follow

@@ -129,6 +129,9 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 		}
 		x.Lead = orMore(x.Lead, perhaps) + ". Nothing has been changed yet."
 	}
+	if t.hasOutlinedCall {
+		x.Lead = fmt.Sprintf("This run would change cluster %s. The number of changes is known only during the run. Nothing has been changed yet.", p.Cluster.Name)
+	}
 	if p.Headline.Text != "" {
 		x.Headline = engine.Capitalize(render.Lead(plan)) + "."
 	}

@@ -143,6 +143,7 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 	if e.Summary != "" && e.Role != engine.Assert {
 		lines = append(lines, sourceOf(e)+e.Summary)
 	}
+	lines = append(lines, outlineLines(e)...)
 	if e.LeftOut != "" {
 		lines = append(lines, "left out of the rehearsal: it "+e.LeftOut)
 	}

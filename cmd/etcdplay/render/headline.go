@@ -39,14 +39,17 @@ func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 		if e.Own && willRun(e) {
 			does.Add(ownAction(plan, e), true)
 		}
-		if !willChange(e) {
+		if !willChange(e) && !isOutlinedCall(*e) {
 			continue
 		}
 		if changes++; e.Own {
 			continue
 		}
-		does.Add(e.Action, false)
-		unnamed, builtIn = unnamed+1, builtIn || e.Action != engine.Action{}
+		for _, a := range listActions(e) {
+			does.Add(a, false)
+			builtIn = true
+		}
+		unnamed++
 		if e.Host != "" {
 			hosts = lists.AppendNew(hosts, e.Host)
 		}
@@ -94,8 +97,9 @@ func willChange(e *runs.Entry) bool {
 
 // step is the number of failures that the cluster tolerates from a task on.
 type step struct {
-	budget world.Budget
-	isDown bool // a task has stopped a member
+	budget    world.Budget
+	isDown    bool // a task has stopped a member
+	mayRepeat bool // it stands for any number of such steps
 }
 
 // lowestTolerance returns the lowest number of failures that the cluster tolerates during the
@@ -107,6 +111,14 @@ func lowestTolerance(plan *runs.Plan) string {
 	steps := []step{{budget: plan.Before}}
 	for i := range plan.Entries {
 		e := &plan.Entries[i]
+		if hasUnknownTolerance(*e) && steps[len(steps)-1].budget.Known {
+			return describeUnknownTolerance(steps, e)
+		}
+		if o := e.Outline; o != nil && o.Lowest != nil && o.After != nil {
+			isDown := o.Lowest.Healthy < o.Lowest.Voters
+			steps = append(steps, step{budget: *o.Lowest, isDown: isDown, mayRepeat: true}, step{budget: *o.After})
+			continue
+		}
 		if !willChange(e) || e.Place == engine.InRescue {
 			continue
 		}
@@ -116,13 +128,13 @@ func lowestTolerance(plan *runs.Plan) string {
 			during = &now
 		}
 		if during != nil {
-			steps = append(steps, step{*during, true})
+			steps = append(steps, step{budget: *during, isDown: true})
 		}
 		switch {
 		case e.After != nil:
-			steps = append(steps, step{*e.After, false})
+			steps = append(steps, step{budget: *e.After})
 		case during != nil: // a restart: the member is back
-			steps = append(steps, step{steps[len(steps)-2].budget, false})
+			steps = append(steps, step{budget: steps[len(steps)-2].budget})
 		}
 	}
 	last := steps[len(steps)-1].budget
@@ -151,8 +163,11 @@ func describeSteps(steps []step) string {
 	}
 	text := describeFailures(lowest)
 	end := steps[len(steps)-1].budget.Tolerance()
+	recovers := first > 0 && end > lowest && steps[first].isDown
 	switch {
-	case dips > 1 && first > 0 && end > lowest && steps[first].isDown:
+	case recovers && slices.ContainsFunc(steps, func(s step) bool { return s.mayRepeat }):
+		return fmt.Sprintf("%s at worst, while a member is down; %s at the end", text, describeFailures(end))
+	case recovers && dips > 1:
 		return fmt.Sprintf("%s while a member is down (%d times), else %s", text, dips, describeFailures(end))
 	case first == 0 && last == len(steps)-1:
 		return text + " throughout"
@@ -254,6 +269,7 @@ func whatRemains(entries []runs.Entry) []string {
 			lines = append(lines, where+": "+a.text)
 		}
 	}
+	lines = append(lines, describeOutlinedFailure(entries)...)
 	switch back := describeWayBack(entries); {
 	case back != "":
 		return append(lines, back, "otherwise: "+changesStay)

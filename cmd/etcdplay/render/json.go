@@ -88,8 +88,10 @@ type EntryRecord struct {
 
 	Lists map[string][]string `json:"lists,omitempty"`
 
+	Outline []string `json:"outline,omitempty"` // what a step may do whose rounds, host or member are not known
+
 	AtOnce   int    `json:"at_once,omitempty"`           // how many rounds run at the same time, if several do
-	Unjudged bool   `json:"tolerance_unknown,omitempty"` // it is a command on a member's host
+	Unjudged bool   `json:"tolerance_unknown,omitempty"` // it is a command on a member's host, or changes unknown members
 	LeftOut  string `json:"left_out,omitempty"`          // what it would do, if a rehearsal leaves it out
 }
 
@@ -276,7 +278,7 @@ func entryRecord(e *runs.Entry) *EntryRecord {
 	r := &EntryRecord{
 		Number: e.Number, Depth: e.Depth, Name: e.Name, Needed: e.Needed, Skipped: e.Skipped, Perhaps: e.Perhaps,
 		ByModel: e.ByModel, Done: e.Recorded, Open: e.Open, Doubt: e.Doubt, Others: e.Others, Later: e.Later, Summary: e.Summary, Waits: e.Waits, Checks: e.Checks, Verdict: e.Verdict.Checks,
-		Unjudged: e.Unjudged, LeftOut: e.LeftOut, Lists: e.Lists,
+		Outline: outlineLines(e), Unjudged: e.Unjudged || hasUnknownTolerance(*e), LeftOut: e.LeftOut, Lists: e.Lists,
 	}
 	for _, d := range e.Details {
 		if r.Details == nil {

@@ -146,7 +146,7 @@ func (p Paint) listedEntries(plan *runs.Plan) []bool {
 		case i >= failing:
 			listed[i] = !p.Brief || !isUneventful(e)
 		case e.Kind != runs.TaskEntry:
-			listed[i] = e.Owed || e.Closes
+			listed[i] = e.Owed || e.Closes || isOutlinedCall(*e)
 		case e.Place == engine.InRescue && e.Perhaps: // only if its phase fails
 		default:
 			listed[i] = !e.Skipped && (willChange(e) || e.Recorded && isChange(e) || e.Role == engine.Confirm || e.Evidence && !e.Recorded)

@@ -64,6 +64,9 @@ func warnOfEvenSize(plan *runs.Plan) string {
 		if willChange(&e) && e.Place != engine.InRescue && e.After != nil {
 			voters = e.After.Voters
 		}
+		if e.Outline != nil && e.Outline.After != nil {
+			voters = e.Outline.After.Voters
+		}
 	}
 	isNew := voters != plan.Before.Voters && voters != len(plan.Program.Cluster.Members)
 	if !isNew || voters == 0 || voters%2 == 1 {

@@ -30,6 +30,8 @@ func Lead(plan *runs.Plan) string {
 		return "nothing to do: " + plan.Headline.Text
 	case plan.Headline.Text != "":
 		return plan.Headline.Text
+	case c.Changes+c.Destructive > 0 && slices.ContainsFunc(plan.Entries, isOutlinedCall):
+		return prose.Count(c.Changes+c.Destructive, "change") + ", and more whose number is known during the run"
 	case c.Destructive > 0:
 		return fmt.Sprintf("%s, %d of them destructive", prose.Count(c.Changes+c.Destructive, "change"), c.Destructive)
 	case c.Changes == 0:

@@ -113,6 +113,7 @@ var groups = []group{
 	{subject: "matrix", pkg: "scripttest", tests: "TestLayoutYear", search: 1, tools: sandboxTools},
 	{subject: "matrix", pkg: "scripttest", tests: "TestLayouts", tools: sandboxTools},
 	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", list: variants(4), tools: sandboxTools},
+	{subject: "plans", pkg: "truthtest", tests: "TestPairs", tools: sandboxTools},
 	{subject: "plans", pkg: "truthtest", list: scenarios(10), tools: sandboxTools},
 	{subject: "keys", pkg: "keystest", search: 1, tools: sandboxTools},
 	{subject: "recording", pkg: "recordtest", list: variants(2), search: 1, tools: sandboxTools},

@@ -51,6 +51,8 @@ type trial struct {
 	found    []string // differences that only the moment shows
 	before   map[string]string
 	after    map[string]string
+
+	isApproved bool // the run is held to the saved plan
 }
 
 // journalLine is what is read of the lines of a run's journal.
@@ -157,6 +159,11 @@ func (t *trial) run() (findings engine.Diagnostics, err error) {
 	held := t.plan
 	if len(t.plan.Failed) > 0 {
 		held = nil
+	}
+	if t.isApproved {
+		if env.Approved, err = t.saved.Plan.Restore(); err != nil {
+			return nil, err
+		}
 	}
 	t.outcome = runs.Run(ctx, program, env, held, runs.RunOptions{StateDir: t.c.state})
 	t.after = t.c.files()

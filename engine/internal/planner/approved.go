@@ -51,18 +51,44 @@ func WhyUnapproved(p *Plan, now *Entry, past *history.State, format func(cty.Val
 	if now.Needed && !p.ChangesSomething() {
 		return "the plan with which the run started changes nothing"
 	}
-	if now.Place != engine.InPhase || p.leavesOpen(now.Address) {
+	if now.Place != engine.InPhase {
 		return ""
 	}
 	needed := now.Needed && !now.Adapts && !past.MayHaveUndone(now.Address, now.Host)
+	if o := p.findOutline(now.Address); o != nil && needed {
+		if why := o.whyNotCovered(now, format); why != "" {
+			return why
+		}
+	}
+	if p.leavesOpen(now.Address) {
+		return ""
+	}
 	at := slices.IndexFunc(p.Entries, func(e Entry) bool { return e.Address == now.Address })
 	if at < 0 || p.Entries[at].Skipped {
 		if needed {
-			return "the approved plan does not run this task"
+			return notPlanned
 		}
 		return ""
 	}
 	then := &p.Entries[at]
+	if why := whyOtherChange(then, now, format); why != "" {
+		return why
+	}
+	if needed && !then.Needed {
+		return "the approved plan has nothing to change here"
+	}
+	// Other results may differ after an interruption. This one stands for content that no argument has.
+	was, is := attributesOf(then.Results)["sha256"], attributesOf(now.Results)["sha256"]
+	if then.Needed && isOtherContent(was, is) {
+		return fmt.Sprintf("the approved plan has the content with sha256 = %s, and now it is %s", format(was), format(is))
+	}
+	return ""
+}
+
+const notPlanned = "the approved plan does not run this task"
+
+// whyOtherChange returns in which point the host or the arguments differ from the approved ones; "" if in none.
+func whyOtherChange(then, now *Entry, format func(cty.Value) string) string {
 	if then.Host != "" && now.Host != "" && then.Host != now.Host {
 		return fmt.Sprintf("the approved plan runs this task on %s, and not on %s", then.Host, now.Host)
 	}
@@ -76,18 +102,33 @@ func WhyUnapproved(p *Plan, now *Entry, past *history.State, format func(cty.Val
 			return fmt.Sprintf("the approved plan has %s = %s, and now it is %s", name, format(was), format(args[name]))
 		}
 	}
-	if needed && !then.Needed {
-		return "the approved plan has nothing to change here"
-	}
-	// Other results may differ after an interruption. This one stands for content that no argument has.
-	was, is := attributesOf(then.Results)["sha256"], attributesOf(now.Results)["sha256"]
-	if then.Needed && isOtherContent(was, is) {
-		return fmt.Sprintf("the approved plan has the content with sha256 = %s, and now it is %s", format(was), format(is))
-	}
 	return ""
 }
 
-// leavesOpen reports whether the plan cannot know the task: it belongs to a loop whose rounds are not
+// whyNotCovered returns why the outline does not have a change; "" if it has.
+func (o *Outline) whyNotCovered(now *Entry, format func(cty.Value) string) string {
+	address := evaluate.WithoutKeys(now.Address)
+	if evaluate.BelongsTo(address, o.OpenCalls) {
+		return ""
+	}
+	reason := notPlanned
+	for i := range o.Changes {
+		then := &o.Changes[i]
+		if then.Address != address {
+			continue
+		}
+		why := whyOtherChange(then, now, format)
+		if why == "" {
+			return ""
+		}
+		if reason == notPlanned || then.Host == now.Host {
+			reason = why
+		}
+	}
+	return reason
+}
+
+// leavesOpen reports whether the plan has no entry for the task: it belongs to a loop whose rounds are not
 // known, or to a playbook that a task of rescue or always calls.
 func (p *Plan) leavesOpen(address string) bool {
 	return slices.ContainsFunc(p.Entries, func(e Entry) bool {

@@ -61,7 +61,7 @@ func (p *Plan) describeRestarts() (parts []string) {
 	for _, what := range []string{"restart", "reboot"} {
 		n, limit := 0, ""
 		for e := range p.usualEntries() {
-			if hasUnknownRounds(*e) {
+			if hasUnknownRounds(*e) || e.hasOutlinedBudget() {
 				return nil
 			}
 			if e.mayChange() && e.Needed && restartKind(e) == what {
@@ -105,7 +105,7 @@ func (p *Plan) describeService() []string {
 		switch {
 		case now.LacksQuorum(), e.During != nil && e.During.LacksQuorum(), pauses && !e.Verdict.Stops && now.IsExposed():
 			return []string{"for a part of the run, the cluster serves no clients"}
-		case e.Unjudged, hasUnknownRounds(*e), pauses && e.Verdict.Stops:
+		case e.Unjudged, hasUnknownRounds(*e), e.hasOutlinedBudget(), pauses && e.Verdict.Stops:
 			isSure = false
 		case e.hooks.interrupts != "":
 			text = []string{"the other members keep serving clients"}

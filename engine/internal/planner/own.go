@@ -50,7 +50,7 @@ func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	switch {
 	case e.Host != "":
 	case t.On != nil || t.OnEach != nil:
-		e.Action.Whom = "hosts that are known during the run"
+		e.Action.Whom = unknownHosts
 	default:
 		e.Action.Whom = evaluate.Localhost
 	}
@@ -62,7 +62,7 @@ func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 func (w *planWalk) noteOwnCall(t *engine.Task, e *Entry, s *engine.Scope) {
 	if runsCommands(t, s) {
 		e.Own, e.Unjudged = true, true
-		e.Action = engine.Action{Do: "run the commands of " + t.Call.Source + " on", Whom: "hosts that are known during the run"}
+		e.Action = engine.Action{Do: "run the commands of " + t.Call.Source + " on", Whom: unknownHosts}
 	}
 }
 

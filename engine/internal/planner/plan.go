@@ -35,13 +35,22 @@ type Plan struct {
 	rejected []Entry // tasks whose results fail their postconditions
 }
 
-// ListEvaluated returns the entries, and the tasks whose results only a finding may quote. All may have secrets.
-func ListEvaluated(p *Plan) []Entry { return slices.Concat(p.Entries, p.rejected) }
+// ListEvaluated returns the entries, the changes in their outlines, and the tasks whose results only a finding may
+// quote. All may have secrets.
+func ListEvaluated(p *Plan) []Entry {
+	all := slices.Concat(p.Entries, p.rejected)
+	for i := range p.Entries {
+		if o := p.Entries[i].Outline; o != nil {
+			all = append(all, o.Changes...)
+		}
+	}
+	return all
+}
 
 // ChangesSomething reports whether the run would change anything if no task of it fails.
 func (p *Plan) ChangesSomething() bool {
 	for e := range p.usualEntries() {
-		if e.mayChange() && (e.Needed || e.Open) {
+		if e.hasOutlinedChanges() || (e.mayChange() && (e.Needed || e.Open)) {
 			return true
 		}
 	}
@@ -52,7 +61,7 @@ func (p *Plan) ChangesSomething() bool {
 // nothing has to be changed now.
 func (p *Plan) MayChange() bool {
 	return slices.ContainsFunc(p.Entries, func(e Entry) bool {
-		return (e.Kind == TaskEntry && e.Open) || (e.mayChange() && !e.Closes)
+		return (e.Kind == TaskEntry && e.Open) || (e.mayChange() && !e.Closes) || e.hasOutlinedChanges()
 	})
 }
 
@@ -139,6 +148,8 @@ type Entry struct {
 	Before, After *world.Budget
 	// During is the budget while the task has a healthy member stopped; nil if it has none.
 	During *world.Budget
+	// Outline is set if the fields above cannot say all that the step may do. It then replaces Action and the budgets.
+	Outline *Outline
 
 	Timeout  time.Duration // after which the task is given up; zero if it never is
 	Parallel int           // how many rounds of the task run at the same time; zero means one
@@ -162,6 +173,9 @@ type Entry struct {
 	probe     engine.StartProbe
 	managed   []managedFile
 	templates []templateUse
+
+	lacksBudget bool // a change before or after which the model does not know the budget
+	lacksTarget bool // see planWalk.lacksTarget
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

@@ -155,6 +155,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if err != nil && !errors.Is(err, errPlanned) && !errors.Is(err, errClosed) {
 		return nil, err
 	}
+	m.planOutlines()
 	m.planProbes()
 	if err := m.planHooks(ctx); err != nil {
 		return nil, err

@@ -108,11 +108,20 @@ func (w *planWalk) planUnknownRounds(t *engine.Task, s *engine.Scope, place engi
 	w.plan.Entries = append(w.plan.Entries, *e)
 }
 
+// scopeOfAnyRound returns the scope for an unknown element of the task's loop.
+func scopeOfAnyRound(t *engine.Task, s *engine.Scope) *engine.Scope {
+	return s.With(func(s *engine.Scope) {
+		if t.OnEach != nil {
+			s.Target = cty.DynamicVal
+		} else {
+			s.Each = cty.ObjectVal(map[string]cty.Value{"key": cty.UnknownVal(cty.String), "value": cty.DynamicVal})
+		}
+	})
+}
+
 // bindAnyRound returns the playbook that a task calls for an unknown element of its loop; nil after an error.
 func bindAnyRound(t *engine.Task, s *engine.Scope) *engine.Program {
-	args, ds := t.Args.Bind(s.With(func(s *engine.Scope) {
-		s.Each = cty.ObjectVal(map[string]cty.Value{"key": cty.UnknownVal(cty.String), "value": cty.DynamicVal})
-	}))
+	args, ds := t.Args.Bind(scopeOfAnyRound(t, s))
 	if ds.HasErrors() {
 		return nil
 	}

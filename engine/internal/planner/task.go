@@ -84,7 +84,13 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 		rewrites := w.listRewrites(ctx, t, e, s, args, state)
 		e.managed = w.findManaged(ctx, t, e, s, rewrites)
+		e.lacksTarget = w.lacksTarget(e, state, hostKnown)
+		removesUnknown := w.removesUnknownMember(e)
+		if removesUnknown {
+			e.Summary, e.Action = "removes a member that is not known yet", engine.Action{}
+		}
 		w.advance(func(model *world.World) {
+			model.Cluster.Uncertain = model.Cluster.Uncertain || removesUnknown
 			if len(rewrites) > 0 {
 				model.Host(e.Host).MarkRewritten(rewrites)
 			}
@@ -97,7 +103,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if len(w.world.Cluster.Elsewhere) == 0 { // else they are kept from their clients
 			e.hooks.serving = listServing(&w.world.Cluster)
 		}
-		if after, still := w.budget(); after != before && certain && still {
+		after, still := w.budget()
+		e.lacksBudget = !certain || !still
+		if after != before && !e.lacksBudget {
 			e.Before, e.After = &before, &after
 		}
 		halfway := w.world.HalfwayOn(&w.begun, func(host string) (unit, dataDir string) {

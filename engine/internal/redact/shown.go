@@ -35,6 +35,13 @@ func MaskEntry(s *Scrubber, t *engine.Type, e *planner.Entry) {
 		}
 		return d
 	})
+	if e.Outline != nil {
+		e.Outline = new(*e.Outline)
+		e.Outline.Changes = changeEach(e.Outline.Changes, func(change planner.Entry) planner.Entry {
+			MaskEntry(s, change.Definition, &change)
+			return change
+		})
+	}
 	e.Doubt = s.maskQuotation(e.Doubt)
 	if isOpaque(t) {
 		e.Summary = Derived(s, e.Summary)

@@ -1,0 +1,61 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+)
+
+// lacksTarget reports whether a change may affect a member in a way that its type could not plan.
+func (w *planWalk) lacksTarget(e *Entry, state engine.State, hostKnown bool) bool {
+	switch t := e.Definition; {
+	case !hostKnown:
+		return true
+	case t.Purpose == engine.RunsUnit, t.Purpose == engine.RebootsHost:
+		return !state.Known()
+	case t.Purpose == engine.AddsMember:
+		return lacksArgument(e.Args, "name", "peer_urls")
+	default:
+		return takesMemberID(t) && !e.Args.IsWhollyKnown() && !w.waitsForAddition(e)
+	}
+}
+
+// removesUnknownMember reports whether the entry removes a member that the model cannot identify. The model takes an
+// unknown ID for that of the member that was added last, which is only right if the ID comes from that addition.
+func (w *planWalk) removesUnknownMember(e *Entry) bool {
+	isRemoval := e.Definition.Purpose == engine.RemovesMember && e.Place == engine.InPhase
+	return isRemoval && lacksMemberID(e.Definition, e.Args) && !w.waitsForAddition(e)
+}
+
+// waitsForAddition reports whether the entry's arguments come from a task that adds a member.
+func (w *planWalk) waitsForAddition(e *Entry) bool {
+	return slices.ContainsFunc(w.plan.Entries, func(earlier Entry) bool {
+		isAddition := earlier.Definition != nil && earlier.Definition.Purpose == engine.AddsMember
+		return isAddition && slices.Contains(e.Waits, earlier.Address)
+	})
+}
+
+func changesMemberList(t *engine.Type) bool {
+	return t.Purpose == engine.AddsMember || t.Purpose == engine.RemovesMember
+}
+
+func takesMemberID(t *engine.Type) bool {
+	return slices.ContainsFunc(t.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID })
+}
+
+// lacksMemberID reports whether an argument is the ID of a member, and is not known.
+func lacksMemberID(t *engine.Type, args cty.Value) bool {
+	return slices.ContainsFunc(t.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID && lacksArgument(args, a.Name) })
+}
+
+// lacksArgument reports whether one of these arguments is not wholly known.
+func lacksArgument(args cty.Value, names ...string) bool {
+	attrs := evaluate.Attributes(args)
+	return slices.ContainsFunc(names, func(name string) bool {
+		v, has := attrs[name]
+		return has && !v.IsWhollyKnown()
+	})
+}
