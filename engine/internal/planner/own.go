@@ -60,14 +60,14 @@ func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 // noteOwnCall is noteOwn for a playbook that is called for each element of an unknown list: its tasks are
 // not in the plan.
 func (w *planWalk) noteOwnCall(t *engine.Task, e *Entry, s *engine.Scope) {
-	if runsCommands(t, s) {
+	if callsType(t, s, evaluate.RunsCommand) {
 		e.Own, e.Unjudged = true, true
 		e.Action = engine.Action{Do: "run the commands of " + t.Call.Source + " on", Whom: unknownHosts}
 	}
 }
 
-// runsCommands reports whether a called playbook has a command, whatever its values are.
-func runsCommands(t *engine.Task, s *engine.Scope) bool {
+// callsType reports whether a called playbook has a task whose type matches, whatever its values are.
+func callsType(t *engine.Task, s *engine.Scope, matches func(*engine.Type) bool) bool {
 	called := bindAnyRound(t, s)
 	if called == nil {
 		return false
@@ -75,7 +75,7 @@ func runsCommands(t *engine.Task, s *engine.Scope) bool {
 	inner := &engine.Scope{Run: s.Run, Tasks: map[string]cty.Value{}}
 	for _, ph := range called.Phases {
 		for _, t := range slices.Concat(ph.Tasks, ph.Always) {
-			if evaluate.RunsCommand(t.Type) || (t.Call != nil && runsCommands(t, inner)) {
+			if matches(t.Type) || (t.Call != nil && callsType(t, inner, matches)) {
 				return true
 			}
 			inner.Tasks[t.Name] = cty.DynamicVal

@@ -174,8 +174,9 @@ type Entry struct {
 	managed   []managedFile
 	templates []templateUse
 
-	lacksBudget bool // a change before or after which the model does not know the budget
-	lacksTarget bool // see planWalk.lacksTarget
+	lacksBudget  bool // a change before or after which the model does not know the budget
+	lacksTarget  bool // see planWalk.lacksTarget
+	hidesMembers bool // it may add or remove members that the model cannot identify
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

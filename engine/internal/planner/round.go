@@ -98,6 +98,7 @@ func (w *planWalk) planUnknownRounds(t *engine.Task, s *engine.Scope, place engi
 			model.Cluster.Uncertain = model.Cluster.Uncertain || !keeps
 		})
 	}
+	e.hidesMembers = changesMemberList(t.Type) || (t.Call != nil && callsType(t, s, changesMemberList))
 	e.hooks.isChange = evaluate.TaskMayChange(t) && !t.Type.Independent
 	e.Parallel = parallelRounds(t, s)
 	if t.Call != nil {

@@ -30,6 +30,16 @@ func (w *planWalk) removesUnknownMember(e *Entry) bool {
 	return isRemoval && lacksMemberID(e.Definition, e.Args) && !w.waitsForAddition(e)
 }
 
+// knowsMemberList reports whether the model has followed each addition and removal that is planned so far.
+func (w *planWalk) knowsMemberList() bool {
+	for e := range w.plan.usualEntries() {
+		if e.hidesMembers {
+			return false
+		}
+	}
+	return true
+}
+
 // waitsForAddition reports whether the entry's arguments come from a task that adds a member.
 func (w *planWalk) waitsForAddition(e *Entry) bool {
 	return slices.ContainsFunc(w.plan.Entries, func(earlier Entry) bool {

@@ -37,6 +37,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		Behind: t.Type.Opaque && w.changesBefore(e.Host),
 	}, e.Args, state)
 	planned, results = w.recallEarlierChange(t, e, state, planned, results)
+	if changesMemberList(t.Type) && !w.knowsMemberList() { // its results follow from that list
+		results = evaluate.PlannedResults(t)
+	}
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, MaskDetails(planned.Details)
 	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
@@ -85,12 +88,12 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		rewrites := w.listRewrites(ctx, t, e, s, args, state)
 		e.managed = w.findManaged(ctx, t, e, s, rewrites)
 		e.lacksTarget = w.lacksTarget(e, state, hostKnown)
-		removesUnknown := w.removesUnknownMember(e)
-		if removesUnknown {
+		e.hidesMembers = w.removesUnknownMember(e)
+		if e.hidesMembers {
 			e.Summary, e.Action = "removes a member that is not known yet", engine.Action{}
 		}
 		w.advance(func(model *world.World) {
-			model.Cluster.Uncertain = model.Cluster.Uncertain || removesUnknown
+			model.Cluster.Uncertain = model.Cluster.Uncertain || e.hidesMembers
 			if len(rewrites) > 0 {
 				model.Host(e.Host).MarkRewritten(rewrites)
 			}
