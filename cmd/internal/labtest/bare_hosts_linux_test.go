@@ -44,20 +44,24 @@ func newBareSite(t *testing.T, hosts, members int) bareSite {
 	if os.Getenv("ETCDPLAY_LAB") != "" {
 		programtest.Program(t, "faultinject")
 	}
-	s := bareSite{lab: newLab(t, "3.6", hosts)}
+	return newBareSiteOn(newLab(t, "3.6", hosts), members)
+}
+
+func newBareSiteOn(l *lab, members int) bareSite {
+	s := bareSite{lab: l}
 	s.file = filepath.Join(s.files, "inventory.hcl")
 	s.publish()
 	s.inFiles("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj /CN=ca -keyout ca-key.pem -out ca.pem")
 	var names []string
 	var blocks string
-	for host := 1; host <= hosts; host++ {
+	for host := 1; host <= s.hosts; host++ {
 		s.strip(host)
 		names = append(names, fmt.Sprintf(`"n%d"`, host))
 		blocks += fmt.Sprintf("host \"n%d\" { address = %q }\n", host, address(host))
 	}
 	text := fmt.Sprintf(bareInventory, s.dir, strings.Join(names[:members], ", "), s.releases["3.6"]) + blocks
 	if err := os.WriteFile(s.file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+		s.t.Fatal(err)
 	}
 	s.env = append(s.env, "ETCDPLAY_INVENTORY="+s.file)
 	return s
@@ -85,15 +89,16 @@ func (s bareSite) reboot(hosts ...int) {
 	}
 }
 
-// await runs etcdctl on each host until it prints a text.
-func (s bareSite) await(command, want string, hosts ...int) {
+// await runs etcdctl on each host until it prints a text, and returns the last output.
+func (s bareSite) await(command, want string, hosts ...int) (out string) {
 	s.t.Helper()
 	for _, host := range hosts {
 		s.eventually(command+" prints "+want, func() bool {
-			out, _ := s.tryShell(host, "/opt/etcd/etcdctl --cacert /etc/etcd-tls/ca.pem --endpoints https://"+address(host)+":2379 "+command) // it may not serve yet
+			out, _ = s.tryShell(host, "/opt/etcd/etcdctl --cacert /etc/etcd-tls/ca.pem --endpoints https://"+address(host)+":2379 "+command) // it may not serve yet
 			return strings.Contains(out, want)
 		})
 	}
+	return out
 }
 
 // expectMembers holds that the hosts serve the data with the cluster's version, and would do so after a reboot.

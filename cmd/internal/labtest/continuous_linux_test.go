@@ -120,12 +120,14 @@ notify "ops" {
 	return s
 }
 
+var revisionField = regexp.MustCompile(`"revision":(\d+)`)
+
 var recordingRange = regexp.MustCompile(`(?m)^\S+Z +\S+Z +\d+-(\d+) +lab +nas +(.*?) +[0-9a-f]+$`)
 
 // awaitOneRange writes a key, and waits until it can be restored. All that was recorded has to be one range.
 func (s *story) awaitOneRange() {
 	s.t.Helper()
-	revision := regexp.MustCompile(`"revision":(\d+)`).FindStringSubmatch(s.etcdctl(1, "put", "greeting", "hello", "--write-out=json"))[1]
+	revision := revisionField.FindStringSubmatch(s.etcdctl(1, "put", "greeting", "hello", "--write-out=json"))[1]
 	s.eventually("revision "+revision+" ends the only range", func() bool {
 		out, _ := s.attempt(nil, "backups")
 		ranges := recordingRange.FindAllStringSubmatch(out, -1)
