@@ -143,7 +143,8 @@ type Spec[A, S, R any] struct {
 
 	// AnswerOf makes the type a command, like exec and http. It names the results that only Apply can know, and that are
 	// lost if Settle finds the task done. The operator may declare an interrupted command done, or have it run again for
-	// a lost result; Plan and Apply then get a zero state. A command may have the argument repeatable, as exec does.
+	// a lost result; Plan and Apply then get a zero state. A command may have the arguments repeatable and
+	// ignore_errors, as exec does.
 	AnswerOf func(a A) []string
 
 	// Longer is how much more than 30 s an effect that was sent may take to arrive. It

@@ -1,6 +1,11 @@
 package engine
 
-import "errors"
+import (
+	"errors"
+	"reflect"
+
+	"github.com/zclconf/go-cty/cty"
+)
 
 // The errors by which a task type tells the engine more than that something failed.
 var (
@@ -50,3 +55,27 @@ type taggedError struct {
 }
 
 func (t taggedError) Unwrap() []error { return []error{t.error, t.tag} }
+
+// WithAnswer attaches to the error of a command what the command has answered. results is a struct with some or all
+// fields of the type's results. The engine shows the end of stdout and stderr, and gives the results to later tasks if
+// the failure is ignored. Sensitive results must be left empty.
+func WithAnswer(err error, results any) error {
+	answer := map[string]cty.Value{}
+	encodeFields(reflect.ValueOf(results), answer)
+	return &answeredError{err, answer}
+}
+
+// AnswerIn returns the results that WithAnswer has attached to err; nil if there are none. They must not be changed.
+func AnswerIn(err error) map[string]cty.Value {
+	if answered, ok := errors.AsType[*answeredError](err); ok {
+		return answered.answer
+	}
+	return nil
+}
+
+type answeredError struct {
+	error
+	answer map[string]cty.Value
+}
+
+func (e *answeredError) Unwrap() error { return e.error }

@@ -111,6 +111,10 @@ const (
 	RelocatesData Purpose = "relocates data"   // to the directory that the member uses from then on
 )
 
+// Informs is the purpose of a read that only has a message for the operator, in its argument msg. The run shows and
+// records the message, which may differ from that of the plan.
+const Informs Purpose = "informs the operator"
+
 // Usual is how long a task takes that reads or changes something. A plan shows it until earlier runs give
 // a better figure. TestUsualTimes in package tasks says how the shipped types were measured.
 type Usual struct {

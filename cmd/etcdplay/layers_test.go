@@ -151,7 +151,7 @@ var layers = []layer{
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},
 	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/size", "engine/world"}, others: []string{
-		"github.com/goccy/go-yaml",
+		"github.com/goccy/go-yaml", "github.com/zclconf/go-cty-yaml",
 		"github.com/hashicorp/hcl/v2", "github.com/hashicorp/go-version", "github.com/zclconf/go-cty",
 		"github.com/agext/levenshtein", "github.com/mitchellh/go-wordwrap", "golang.org/x/text",
 		"github.com/clipperhouse/", "github.com/apparentlymart/go-textseg", "github.com/mattn/go-runewidth", "github.com/rivo/uniseg",

@@ -3,7 +3,10 @@ package planfile
 import (
 	"slices"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
@@ -19,4 +22,16 @@ func (p *Plan) markCommands() {
 		s.Unjudged = s.Effect != engine.Read &&
 			(s.Host == "" || slices.ContainsFunc(p.Cluster.Members, func(m Member) bool { return m.Host == s.Host }))
 	}
+}
+
+// savedResults leaves out the result changed of exec. It only repeats Step.Needed, and the saved plans of earlier
+// versions, which lack it, have to stay valid.
+func savedResults(e runs.Entry) cty.Value {
+	if e.Type != "exec" || e.Results == cty.NilVal {
+		return e.Results
+	}
+	results, marks := e.Results.Unmark()
+	attrs := results.AsValueMap()
+	delete(attrs, "changed")
+	return cty.ObjectVal(attrs).WithMarks(marks)
 }

@@ -155,6 +155,9 @@ func (w writer) step(e runs.Entry) (Step, error) {
 		c.Text = w.scrub.String(c.Text)
 		s.Rules = append(s.Rules, c)
 	}
+	if e.Definition != nil && e.Definition.Purpose == engine.Informs {
+		return s, nil // a plan stays valid if only a message differs
+	}
 	var err error
 	if s.Outline, err = w.outline(e.Outline); err != nil {
 		return Step{}, err
@@ -162,7 +165,7 @@ func (w writer) step(e runs.Entry) (Step, error) {
 	if s.Args, err = encodeValue(redact.MarkArguments(w.scrub, e.Definition, withoutNulls(e.Args))); err != nil {
 		return Step{}, err
 	}
-	s.Results, err = encodeValue(redact.MarkResults(w.scrub, e.Definition, withoutNulls(e.Results)))
+	s.Results, err = encodeValue(redact.MarkResults(w.scrub, e.Definition, withoutNulls(savedResults(e))))
 	return s, err
 }
 

@@ -3,13 +3,18 @@ package runs
 import (
 	"context"
 	"sync"
+
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 )
 
 // postpone is engine.Hands.Afterwards.
-func (r *runner) postpone(inform func(context.Context)) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.postponed = append(r.postponed, inform)
+func (x *taskRun) postpone(inform func(context.Context)) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.postponed = append(x.postponed, func(ctx context.Context) {
+		defer evaluate.OnPanic(x.t, x.address, x.warnOfPanic)
+		inform(ctx)
+	})
 }
 
 // runPostponed follows the last task. An operator who has stopped the run does not wait for it.

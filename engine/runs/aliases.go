@@ -113,6 +113,7 @@ const (
 	Already    = outcome.Already
 	Reconciled = outcome.Reconciled
 	LeftOut    = outcome.LeftOut
+	Ignored    = outcome.Ignored
 	Recorded   = outcome.Recorded
 )
 

@@ -108,6 +108,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 			x.surveySince(ctx, look.Quiet, x.modelPolicy())
 		}
 	}()
+	defer func() { <-surveyed }() // also after a panic
 	state, err := x.observe(ctx, look)
 	<-surveyed
 	if err != nil {
@@ -281,20 +282,24 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 	}
 	killPoint("P1 " + x.address)
 	tearPoint("P2 "+x.address, func() { _ = x.journal.Tear(line) })
-	x.mu.Lock()
-	if verdict.Stops {
-		line.Meanwhile, err = x.claimStop(state)
-	}
-	if err == nil {
-		x.sent = true
-		err = x.recordLocked(line)
-	}
-	x.mu.Unlock()
-	if err != nil {
+	if err := x.claimAndRecord(line, state); err != nil {
 		return err
 	}
 	killPoint("P3 " + x.address)
 	return nil
+}
+
+// claimAndRecord writes the intent, unless it stops a member and another round has taken the spare.
+func (x *taskRun) claimAndRecord(line history.IntentLine, state engine.State) (err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if line.Verdict.Stops {
+		if line.Meanwhile, err = x.claimStop(state); err != nil {
+			return err
+		}
+	}
+	x.sent = true
+	return x.recordLocked(line)
 }
 
 // settleError finds out whether an Apply that returned cause took effect. It returns the

@@ -25,7 +25,7 @@ func findMissingResults(t *engine.Task, before []*engine.Task, s *engine.Scope) 
 	hasFailed := false // an earlier task, so no later one was reached
 	for _, b := range before {
 		results := s.Tasks[b.Name]
-		lacksResults := hasFailed && b.Looping()
+		lacksResults := hasFailed && b.Looping() && results.LengthInt() == 0 // it has rounds if that failure was ignored
 		if !b.Looping() {
 			lacksResults = !hasStatus(results, OK)
 		}

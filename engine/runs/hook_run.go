@@ -100,6 +100,9 @@ func (x *taskRun) checkHooks(v world.Verdict) error {
 	return &hooksDue{host}
 }
 
+// errBlockedByHook says that a task was not started, because a hook has failed.
+var errBlockedByHook = errors.New("a hook has failed")
+
 // withHooks runs the task, and the before tasks of hooks that it turns out to need.
 func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 	if len(x.runner.program.Hooks) == 0 || x.inHook() {
@@ -121,7 +124,7 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 			err = x.round.awaitOthers(ctx)
 		}
 		if err != nil {
-			return cty.NilVal, err
+			return cty.NilVal, engine.Tag(err, errBlockedByHook)
 		}
 		if x.place == engine.InPhase && x.stopping() {
 			return cty.NilVal, ErrInterrupted

@@ -76,7 +76,7 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look, undone bool
 		for _, r := range slices.Backward(rs) {
 			l, ended := x.lastDone(r.Address)
 			switch {
-			case r.Address == x.address, !ended, l.Status != OK, t.Call == nil && l.Host != x.host:
+			case r.Address == x.address, !ended, !l.HasResults(), t.Call == nil && l.Host != x.host:
 				continue
 			case t.Call != nil:
 				return gone, nil // it may have done anything
@@ -93,7 +93,7 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look, undone bool
 				continue
 			}
 			covered[key] = true
-			why, err := y.t.Type.Gone(ctx, look, y.plain)
+			why, err := y.askGone(ctx, look)
 			if err != nil {
 				return nil, err
 			}

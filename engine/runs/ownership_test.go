@@ -3,6 +3,7 @@ package runs
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -65,7 +66,7 @@ func TestOthersMemberIsLeftAlone(t *testing.T) {
 			p := joining(b, c)
 			b.site.before = func(key string) error {
 				if key == "start" {
-					panic(errDied)
+					runtime.Goexit()
 				}
 				return nil
 			}

@@ -3,6 +3,7 @@ package runs
 import (
 	"context"
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -85,7 +86,7 @@ func TestPlanResumeOpen(t *testing.T) {
 	} {
 		t.Run(row.at, func(t *testing.T) {
 			b := newBench(t)
-			die := func() { panic(errDied) }
+			die := runtime.Goexit
 			p := b.program(&engine.Phase{
 				Name: "p", Tasks: []*engine.Task{b.add("one", "one"), b.add("two", "two")},
 				Rescue: []*engine.Task{b.add("undo", "undone")}, Always: []*engine.Task{b.add("last", "last")},
@@ -108,15 +109,16 @@ func TestPlanResumeOpen(t *testing.T) {
 	}
 }
 
-var errDied = errors.New("died")
-
-// dies runs p in a process that ends with a panic in the middle.
+// dies runs p in a process that ends in the middle, by runtime.Goexit.
 func (b *bench) dies(p *engine.Program) {
 	b.t.Helper()
-	defer func() {
-		if r := recover(); r != errDied { //nolint:errorlint // it is the value that was thrown
-			b.t.Fatalf("got %v, want a death", r)
-		}
+	survived := make(chan bool)
+	go func() {
+		defer close(survived)
+		b.run(p)
+		survived <- true
 	}()
-	b.run(p)
+	if <-survived {
+		b.t.Fatal("got the end of the run, want a death")
+	}
 }

@@ -54,7 +54,7 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 	if err != nil {
 		return cty.NilVal, false, outcome.Errorf(ErrState, "results of %s: %w", x.address, err)
 	}
-	if l.Status != OK {
+	if !l.HasResults() {
 		return evaluate.NullResults(x.t, l.Status), false, nil
 	}
 	if v, err = history.ConvertDone(x.t, l, v); err != nil {
@@ -74,6 +74,9 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 	}
 	x.emit(x.newEvent(TaskEnd, func(e *Event) {
 		e.Status, e.How, e.Changed, e.Elapsed = OK, Recorded, l.Changed, l.Elapsed
+		if l.How == Ignored {
+			e.Status, e.How, e.Message = Failed, Ignored, l.Message
+		}
 	}))
 	return v, false, nil
 }
@@ -130,7 +133,8 @@ func (x *taskRun) isMadeAgain() bool {
 }
 
 // readWith calls read with the host, the arguments and the timeout of a finished read, and returns its results.
-func (x *taskRun) readWith(ctx context.Context, read func(context.Context, engine.Look) (cty.Value, error)) (cty.Value, error) {
+func (x *taskRun) readWith(ctx context.Context, read func(context.Context, engine.Look) (cty.Value, error)) (_ cty.Value, err error) {
+	defer evaluate.OnPanic(x.t, x.address, func(d engine.Diagnostic) { err = engine.Diagnostics{d} })
 	host, s, known, ds := evaluate.TargetHost(x.t, x.scope)
 	x.host, x.scope = host, s
 	if ds.HasErrors() {

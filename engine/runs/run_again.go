@@ -100,7 +100,7 @@ func (x *taskRun) useAssumedDone() bool {
 // takeAsDone returns the results of a command that the operator has declared done.
 func (x *taskRun) takeAsDone() (cty.Value, error) {
 	x.emitStart(engine.Planned{Summary: "is assumed to be done"})
-	results := x.t.Type.ResultsWithoutAnswer(x.plain)
+	results := evaluate.WithChanged(x.t.Type.ResultsWithoutAnswer(x.plain), true)
 	if _, isOpen := x.openIntent(); !isOpen { // it may have finished in an earlier attempt of its phase
 		results = x.past.WithEarlierChange(x.asRepeat(engine.State{}), results)
 	}
@@ -168,7 +168,7 @@ func (x *taskRun) offerToRunAgain(ctx context.Context, results cty.Value, need s
 
 // withoutAnswer returns the results of a command that hasMissedAnswer, and offers to run it again if they do not suffice.
 func (x *taskRun) withoutAnswer(ctx context.Context) (cty.Value, error) {
-	results := x.t.Type.ResultsWithoutAnswer(x.plain)
+	results := evaluate.WithChanged(x.t.Type.ResultsWithoutAnswer(x.plain), true)
 	if x.runsAgain { // one answer allows one repetition
 		x.runsAgain = false
 		return results, nil

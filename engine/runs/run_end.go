@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/event"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
@@ -107,6 +108,7 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 		for line := range strings.Lines(strings.TrimSpace(words)) {
 			d.Notes = append(d.Notes, strings.TrimSpace(line))
 		}
+		d.Notes = append(d.Notes, x.listOutputTail(te.err)...)
 		ds = engine.Diagnostics{d}
 	}
 	if x.host != "" {
@@ -126,7 +128,7 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 	line := history.DoneLine{
 		T: "done", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Status: status, How: x.how, Changed: x.changed, Attempt: x.attempt, Results: v,
-		Elapsed: x.env.now().Sub(x.began), Budget: after, Members: members, At: x.env.now(),
+		Elapsed: x.env.now().Sub(x.began), Budget: after, Members: members, At: x.env.now(), Message: x.message,
 	}
 	isShared := x.env.Fleet.Mirror != nil // readers of that store could try passwords
 	if !isShared {
@@ -187,11 +189,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		before, after = x.advanceModel(advance)
 	}
 	members := x.membersAfter(x.address, advance)
-	if x.changed && x.isChange() && evaluate.RunsCommand(x.t.Type) && !x.inHook() {
-		x.mu.Lock()
-		x.opaque = true
-		x.mu.Unlock()
-	}
+	x.noteCommand()
 	if x.isUntilLost(results) {
 		x.warn(engine.Diagnostic{
 			Severity: engine.Warning, Summary: "A retry condition was not checked",
@@ -216,6 +214,9 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		}
 		return cty.NilVal, ds
 	}
+	if x.t.Type.Purpose == engine.Informs {
+		x.inform()
+	}
 	if err := x.recordDone(results, OK, after, members); err != nil {
 		return cty.NilVal, err
 	}
@@ -226,6 +227,22 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 	}
 	x.emitDone(before, after)
 	return results, nil
+}
+
+// noteCommand notes that the task has run a command, if it has. A command may have changed anything.
+func (x *taskRun) noteCommand() {
+	if x.changed && x.isChange() && evaluate.RunsCommand(x.t.Type) && !x.inHook() {
+		x.mu.Lock()
+		x.opaque = true
+		x.mu.Unlock()
+	}
+}
+
+// inform shows the task's message. That precedes its record, so a crash may repeat the message, but cannot lose it.
+func (x *taskRun) inform() {
+	text := x.scrub.String(redact.Derived(x.scrub, x.plain.GetAttr("msg").AsString()))
+	x.message = strings.TrimSpace(evaluate.Printable(secret.MaskFile(text)))
+	x.emit(event.Inform(x.newEvent(Finding, func(*Event) {}), x.message))
 }
 
 func (x *taskRun) emitDone(before, after *world.Budget) {
@@ -240,7 +257,7 @@ func (x *taskRun) emitDone(before, after *world.Budget) {
 func (x *taskRun) recordFailure(effect history.FailEffect, cause error, members *history.MembersLine) error {
 	return x.record(history.FailLine{
 		T: "fail", Task: x.address, Host: x.host, Effect: effect,
-		Message: x.scrub.String(prose.OneLine(redact.Error(x.scrub, x.t.Type, cause).Error())), Members: members, At: x.env.now(),
+		Message: x.describeWithOutput(cause), Members: members, At: x.env.now(),
 		Killed: evaluate.RunsCommand(x.t.Type) && errors.Is(cause, conn.ErrKilled) && errors.Is(cause, engine.ErrBlind),
 	})
 }

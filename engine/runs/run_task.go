@@ -129,7 +129,7 @@ func (p *runPhase) failTask(t *engine.Task, place engine.Place, err error) error
 func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, others <-chan struct{}) (cty.Value, error) {
 	x := p.newTaskRun(t, r.Address, place, r.Scope)
 	x.others = others
-	v, err := x.runRound(ctx)
+	v, err := x.runCatching(ctx)
 	switch {
 	case err == nil:
 		x.endHooksOfServing(ctx)
@@ -154,6 +154,7 @@ func (x *taskRun) reportFailure(err error) error {
 		te = &taskError{task: x.t, address: x.address, host: x.host, err: err, wasStarted: x.clock != nil}
 		errors.As(err, &te.ds)
 		te.ds = x.explainFailure(te)
+		x.recordOutputOfRead(err)
 	}
 	x.emitFailed(te)
 	return te
@@ -181,6 +182,7 @@ type taskRun struct {
 	probe   engine.StartProbe // that precedes its change
 	leftOut string            // what it would do, if a rehearsal leaves it out
 	holds   []string          // the hosts whose hooks have begun for it
+	message string            // see history.DoneLine
 	round   *groupedRound     // nil if it runs no hooks
 
 	runsAgain      bool // it is a command that has taken effect, and the operator has it run out of order for its output
@@ -249,7 +251,11 @@ func (x *taskRun) runUnfinished(ctx context.Context) (cty.Value, error) {
 	if err := x.recordOutside(); err != nil {
 		return cty.NilVal, err
 	}
-	return x.withHooks(ctx)
+	v, err := x.withHooks(ctx)
+	if err != nil && x.mayIgnore(ctx, err) {
+		return x.ignoreFailure(err)
+	}
+	return v, err
 }
 
 func (x *taskRun) checkPreconditions() error {
@@ -337,6 +343,9 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	if x.t.Type.Waits(x.plain) {
 		return nil // it changes nothing, and what it waits for follows from what the run has found
 	}
+	if x.t.Type.Purpose == engine.Informs {
+		return nil
+	}
 	planned, now, what := e.Args, x.args, "argument"
 	names := evaluate.DifferingAttributes(planned, now)
 	if x.t.Type.Role == engine.Assert {
@@ -353,8 +362,26 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return outcome.Errorf(ErrDrift, "the plan had %s %s = %s, and now it is %s; nothing was changed", what, names[0],
-		x.format(planned.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
+	return outcome.Errorf(ErrDrift, "the plan had %s %s = %s, and now it is %s; nothing was changed%s", what, names[0],
+		x.format(planned.GetAttr(names[0])), x.format(now.GetAttr(names[0])), x.adviseOnVolatile(names[0]))
+}
+
+// adviseOnVolatile returns a further sentence if an argument that differs from the plan comes from a command that reads.
+func (x *taskRun) adviseOnVolatile(argument string) string {
+	expr := x.t.Args.Expr(argument)
+	if expr == nil {
+		return ""
+	}
+	for _, name := range expr.Tasks() {
+		for address, e := range x.planned {
+			isSource := evaluate.BelongsTo(address, []string{x.prefix + "task." + name})
+			wasRead := e.Effect == engine.Read && !e.Later && e.Definition != nil
+			if isSource && wasRead && e.Definition.ArgType().HasAttribute("volatile") {
+				return fmt.Sprintf(". If the output of task.%s is expected to vary, set volatile = true there", name)
+			}
+		}
+	}
+	return ""
 }
 
 // connectHost connects to the task's host; nil if it has none.

@@ -31,6 +31,7 @@ func (x *taskRun) withTimeout(ctx context.Context) (cty.Value, error) {
 	}
 	x.clock = &taskClock{Clock: evaluate.StartClock(limit)}
 	tctx, stop := x.startClock(ctx)
+	defer stop() // also after a panic
 	v, err := x.runByRole(tctx)
 	hasTimedOut := errors.Is(tctx.Err(), context.DeadlineExceeded)
 	stop()
@@ -49,8 +50,8 @@ func (x *taskRun) startClock(ctx context.Context) (_ context.Context, stop func(
 	if x.t.Timeout == nil && x.t.Type.Role != engine.Plain {
 		return context.WithCancel(ctx)
 	}
-	ctx, cancel := x.clock.Bind(ctx)
 	watch := x.t.Type.NewWatcher(x.plain)
+	ctx, cancel := x.clock.Bind(ctx)
 	if watch == nil {
 		return ctx, cancel
 	}
@@ -65,6 +66,7 @@ func (x *taskRun) startClock(ctx context.Context) (_ context.Context, stop func(
 
 // followProgress calls the Watcher until ctx ends.
 func (x *taskRun) followProgress(ctx context.Context, watch engine.Watcher) {
+	defer evaluate.OnPanic(x.t, x.address, x.warnOfPanic)
 	for engine.Sleep(ctx, watchInterval) {
 		host, err := x.connectHost(ctx)
 		if err != nil {

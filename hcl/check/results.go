@@ -144,7 +144,7 @@ func (c *checker) resultValue(t *Task) cty.Value {
 		return t.results
 	}
 	attrs := map[string]cty.Value{"status": cty.UnknownVal(cty.String).RefineNotNull()}
-	sensitive := t.Type.SensitiveOf(constantArguments(t))
+	sensitive := c.sensitiveOf(t, constantArguments(t))
 	for _, r := range t.Type.Results {
 		v := cty.UnknownVal(r.Type)
 		if r.Sensitive || slices.Contains(sensitive, r.Name) {

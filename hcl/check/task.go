@@ -35,7 +35,7 @@ func (c *checker) checkTask(t *Task) {
 	c.checkOptional(t.Timeout, at, Duration)
 	reads := false
 	if t.Type != nil {
-		reads = t.Type.EffectOf(c.checkArguments(t, at)) == engine.Read && t.Type.EffectVaries
+		reads = c.effectOf(t, c.checkArguments(t, at)) == engine.Read && t.Type.EffectVaries
 	}
 	for _, p := range t.Pre {
 		c.checkCondition(p, at)
@@ -61,6 +61,8 @@ func (c *checker) reportUnknownType(t *Task) {
 	switch {
 	case name == "shell" || name == "command" || name == "script":
 		detail = fmt.Sprintf("There is no task type %q. Write exec, with argv = [...] or shell = \"...\".", name)
+	case name == "print" || name == "echo" || name == "message" || name == "log":
+		detail = fmt.Sprintf("There is no task type %q. Write debug, with msg = \"...\".", name)
 	case name == "service" || name == "systemd":
 		detail = fmt.Sprintf("There is no task type %q. Write systemd_unit.", name)
 	}
@@ -75,7 +77,7 @@ func (c *checker) reportUnknownType(t *Task) {
 // fit the place where the task type runs.
 func (c *checker) checkTargets(t *Task) {
 	c.checkExclusive(t, t.On, t.OnEach, "A task runs on one host (on) or on several (on_each). Remove one of the two.")
-	c.checkExclusive(t, t.ForEach, t.OnEach, "A task loops over values (for_each) or over hosts (on_each). For both, call a playbook with for_each, and write on_each in it.")
+	c.checkExclusive(t, t.ForEach, t.OnEach, "A task loops over values (for_each) or over hosts (on_each). For both, make pairs with setproduct() and write on, or call a playbook with for_each, and write on_each in it.")
 	for _, x := range []*syntax.Expr{t.OnEach, t.ForEach} {
 		if x == nil {
 			continue
@@ -183,7 +185,7 @@ func (c *checker) checkArguments(t *Task, at nameScope) cty.Value {
 // not check them if any is unknown.
 func (c *checker) checkArgumentsTogether(t *Task, args cty.Value) {
 	wrong := (*engine.ArgError)(nil)
-	switch err := t.Type.Check(args); {
+	switch err := c.checkByType(t, args); {
 	case errors.As(err, &wrong):
 		at, place := t.Range, t.Place
 		if x := t.Arg(wrong.Arg); x != nil {
@@ -197,6 +199,9 @@ func (c *checker) checkArgumentsTogether(t *Task, args cty.Value) {
 
 func (c *checker) reportUnknownArgument(t *Task, x *syntax.Expr) {
 	detail := syntax.ForeignAdvice(x.Name)
+	if t.Type.Purpose == engine.Informs && x.Name == "var" {
+		detail = "There is no var. Write msg = jsonencode(VALUE)."
+	}
 	if detail == "" {
 		names := syntax.Reserved()
 		for _, a := range t.Type.Args {

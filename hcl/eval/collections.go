@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"fmt"
+
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
@@ -89,6 +91,11 @@ func collectionFunctions() []Function {
 			Name: "sort", Group: "collections", Signature: "sort(list list(string)) list(string)",
 			Doc:     "The strings in alphabetical order, capitals first.",
 			Example: `sort(["b", "a"])`, Yields: `["a", "b"]`, Impl: bounded(stdlib.SortFunc, nil),
+		},
+		{
+			Name: "setproduct", Group: "collections", Signature: "setproduct(lists or sets...) list or set",
+			Doc:     "All combinations of one element from each argument. The result is a list if all arguments are lists, and else a set.",
+			Example: `setproduct(["a", "b"], ["x"])`, Yields: `[["a", "x"], ["b", "x"]]`, Impl: bounded(stdlib.SetProductFunc, checkProduct),
 		},
 		{
 			Name: "setsubtract", Group: "collections", Signature: "setsubtract(a set, b set) set",
@@ -223,6 +230,21 @@ func requireMaps(args []cty.Value) error {
 		if ty := a.Type(); ty != cty.DynamicPseudoType && !ty.IsMapType() && !ty.IsObjectType() {
 			return function.NewArgErrorf(i, "a map or an object is needed, and this is %s", TypeName(ty))
 		}
+	}
+	return nil
+}
+
+// checkProduct refuses a product that would use up the memory before its size is checked.
+func checkProduct(args []cty.Value) error {
+	const most = 100_000
+	count := 1
+	for _, a := range args {
+		if a.IsKnown() && !a.IsNull() && a.CanIterateElements() {
+			count = min(count*a.LengthInt(), most+1)
+		}
+	}
+	if count > most {
+		return fmt.Errorf("there would be more than %d combinations, the maximum", most)
 	}
 	return nil
 }

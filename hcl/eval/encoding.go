@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"unicode/utf8"
 
+	ctyyaml "github.com/zclconf/go-cty-yaml"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
@@ -22,6 +23,11 @@ func encodingFunctions() []Function {
 			Name: "jsondecode", Group: "encoding", Signature: "jsondecode(text string) value",
 			Doc:     "The value of a JSON string. Numbers keep all their digits.",
 			Example: `jsondecode("{\"id\": 18446744073709551615}")`, Yields: `{ id = 18446744073709551615 }`, Impl: bounded(stdlib.JSONDecodeFunc, nil),
+		},
+		{
+			Name: "yamlencode", Group: "encoding", Signature: "yamlencode(value) string",
+			Doc:     "The value as YAML in block style, with sorted keys and quoted strings, as Terraform writes it.",
+			Example: `yamlencode({ a = [1, "no"] })`, Yields: `"\"a\":\n- 1\n- \"no\"\n"`, Impl: bounded(ctyyaml.YAMLEncodeFunc, nil),
 		},
 		{
 			Name: "base64encode", Group: "encoding", Signature: "base64encode(text string) string",

@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
@@ -31,5 +33,21 @@ func numberFunctions() []Function {
 			Doc:     "The smallest of the numbers.",
 			Example: `min(2, 1, 3)`, Yields: `1`, Impl: bounded(stdlib.MinFunc, nil),
 		},
+		{
+			Name: "sum", Group: "numbers", Signature: "sum(numbers list(number)) number",
+			Doc:     "The sum of a list or a set of numbers. An empty list yields 0.",
+			Example: `sum([1, 2, 4.5])`, Yields: `7.5`, Impl: bounded(pureFunction(cty.Number, addNumbers, param("numbers", cty.List(cty.Number))), nil),
+		},
 	}
+}
+
+func addNumbers(args []cty.Value) (cty.Value, error) {
+	total := cty.Zero
+	for i, n := range args[0].AsValueSlice() {
+		if n.IsNull() {
+			return cty.NilVal, function.NewArgErrorf(0, "element %d is null", i)
+		}
+		total = total.Add(n)
+	}
+	return total, nil
 }

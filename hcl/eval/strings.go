@@ -103,9 +103,14 @@ func stringFunctions() []Function {
 			Example: `strcontains("etcd-member.service", "member")`, Yields: `true`, Impl: bounded(textTest("part", strings.Contains), nil),
 		},
 		{
+			Name: "basename", Group: "strings", Signature: "basename(path string) string",
+			Doc:     "The last element of a path on a host. A slash at the end of the path is ignored.",
+			Example: `basename("/var/backups/etcd.db")`, Yields: `"etcd.db"`, Impl: bounded(pathPart(path.Base), nil),
+		},
+		{
 			Name: "dirname", Group: "strings", Signature: "dirname(path string) string",
 			Doc:     "The parent directory of a path on a host. A slash at the end of the path is ignored, and the parent of / is /.",
-			Example: `dirname("/var/lib/etcd")`, Yields: `"/var/lib"`, Impl: bounded(dirName(), nil),
+			Example: `dirname("/var/lib/etcd")`, Yields: `"/var/lib"`, Impl: bounded(pathPart(path.Dir), nil),
 		},
 		{
 			Name: "shellquote", Group: "strings", Signature: "shellquote(word string) string",
@@ -149,12 +154,12 @@ func textTest(name string, test func(text, other string) bool) function.Function
 	}, param("text", cty.String), param(name, cty.String))
 }
 
-func dirName() function.Function {
+func pathPart(part func(string) string) function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
 		if args[0].AsString() == "" {
 			return cty.NilVal, function.NewArgErrorf(0, "the path is empty")
 		}
-		return cty.StringVal(path.Dir(path.Clean(args[0].AsString()))), nil
+		return cty.StringVal(part(path.Clean(args[0].AsString()))), nil
 	}, param("path", cty.String))
 }
 

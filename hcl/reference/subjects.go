@@ -10,7 +10,7 @@ import (
 // subjects sorts the list of task types, and decides nothing else. The types that most playbooks
 // need come first, and the steps of single shipped playbooks last.
 var subjects = []struct{ title, names string }{
-	{"Control", "assert confirm playbook wait clock"},
+	{"Control", "assert confirm playbook wait clock debug"},
 	{"Commands, requests", "exec http"},
 	{"Files", "file directory stat upload download move remove chown"},
 	{"Units, hosts", "systemd_unit systemd_dropin systemd_timer systemd_journal reboot"},

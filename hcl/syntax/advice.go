@@ -22,19 +22,23 @@ func ForeignAdvice(word string) string {
 	case "count":
 		return "There is no count. Write for_each = [...] to run once for each value, on_each = [...] to run once on each host, or when = false to skip the task."
 	case "notify", "listen", "handlers", "handler":
-		return "There is no " + word + ": write the restart as a task of its own. systemd_dropin reloads systemd itself."
+		return "There is no " + word + ": write a task of type systemd_unit with state = \"reloaded\" or \"restarted\", and when = task.<name>.changed. systemd_dropin reloads systemd itself."
 	case "tags":
 		return "There are no tags: a playbook always runs as a whole. For an optional task, write when = var.<name>."
 	case "delegate_to", "local_action", "run_once":
 		return "There is no " + word + ": on sets the host of a task, and on = localhost is the machine that runs etcdplay."
 	case "hosts", "host", "on_hosts":
 		return "There is no " + word + ": write on for one host, or on_each for several."
-	case "ignore_errors", "continue_on_error", "allow_failure", "ignore_failure":
-		return "There is no " + word + ": a failed task ends the run, after the rescue and always tasks of its phase."
+	case "ignore_errors":
+		return "Only tasks of type exec and http take ignore_errors. Any other failed task ends the run, after the rescue and always tasks of its phase."
+	case "continue_on_error", "allow_failure", "ignore_failure", "ignore_unreachable", "on_failure":
+		return "There is no " + word + ". In a task of type exec or http, write ignore_errors = true."
+	case "check_mode":
+		return "There is no check_mode. A plan runs the exec and http tasks that set read_only = true, unless they also set volatile = true."
 	case "failed_when":
 		return "There is no failed_when. Write a postcondition block, or success_codes for exec."
 	case "changed_when":
-		return "There is no changed_when. For a command that changes nothing write read_only = true."
+		return "There is no changed_when. The result changed of exec is true if the command has run: write creates or unless to run it only when needed, or read_only = true if it changes nothing."
 	case "until", "retries", "delay":
 		return "Write a retry block: retry { attempts = 30  interval = \"5s\"  until = self.ok }."
 	case "dynamic":

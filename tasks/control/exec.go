@@ -65,15 +65,18 @@ type execArgs struct {
 	Creates      *string           `play:"creates,abspath,nosecret" doc:"A path that exists only after the program has succeeded. If it exists, the program is not run."`
 	Dir          *string           `play:"dir,abspath,nosecret" doc:"The working directory." default:"/"`
 	Env          map[string]string `play:"env" doc:"Environment variables, in addition to a fixed PATH and a few others. Those of etcdplay itself, such as HOME, are not passed on."`
+	IgnoreErrors bool              `play:"ignore_errors" doc:"If the program fails or its host does not answer, warn and continue. The task then has the status failed. An unknown effect, as after a timeout, still stops the run." default:"false"`
 	InRehearsal  bool              `play:"in_rehearsal" doc:"Also run it in a rehearsal and in reproduce. There it runs on this machine, whatever its host is, and can access everything that this machine can." default:"false"`
 	ReadOnly     bool              `play:"read_only" doc:"The program changes nothing, so it also runs in a plan." default:"false"`
 	Repeatable   *bool             `play:"repeatable" doc:"Whether running it twice does no harm. If true, a resume repeats the interrupted program without asking. If false, that needs a typed confirmation, which --yes does not give." default:"a resume asks, and --yes answers"`
 	Sensitive    bool              `play:"sensitive" doc:"Whether stdout and stderr are sensitive, and so are neither shown nor recorded." default:"false"`
 	Stdin        *string           `play:"stdin" doc:"The program's standard input." default:"nothing"`
 	SuccessCodes []int             `play:"success_codes" doc:"The exit codes that count as success." default:"[0]"`
+	Volatile     bool              `play:"volatile" doc:"With read_only: the output varies, as that of date does. A plan does not run the program, and treats its results as unknown." default:"false"`
 }
 
 type execResults struct {
+	Changed  bool   `play:"changed" doc:"Whether the program was run; false with read_only, and if creates or unless made it unnecessary."`
 	ExitCode int    `play:"exit_code" doc:"The exit code; 128+n if signal n terminated the program; 0 if it was not run."`
 	Stderr   string `play:"stderr" doc:"The output on stderr, at most 1 MiB."`
 	Stdout   string `play:"stdout" doc:"The output on stdout, at most 1 MiB."`
@@ -128,6 +131,8 @@ func checkExec(a execArgs) error {
 		return &engine.ArgError{Arg: "shell", Text: "Set either argv or shell, not both."}
 	case a.Script == nil && a.Argv != nil && a.Argv[0] == "":
 		return &engine.ArgError{Arg: "argv", Text: "The first element names the program and cannot be empty."}
+	case a.Volatile && !a.ReadOnly:
+		return &engine.ArgError{Arg: "volatile", Text: "A plan never knows the output of a change. Set read_only = true, or remove volatile."}
 	case a.ReadOnly && a.Creates != nil:
 		return &engine.ArgError{Arg: "creates", Text: "A read_only program creates nothing. Remove read_only or creates."}
 	}
@@ -160,13 +165,15 @@ func observeExec(ctx context.Context, l engine.Look, a execArgs) (s execState, e
 	switch {
 	case l.Host == nil:
 		return s, errors.New("exec needs a host to run on; write on = localhost for this machine")
+	case a.Volatile && l.Began.IsZero(): // in a plan
+		return s, engine.ErrImagined
 	case a.ReadOnly:
 		res, err := l.Host.Query(ctx, a.command())
 		if err != nil {
 			return s, a.explainMissing(err)
 		}
 		if s.Answer, err = a.resultsOf(res); err != nil {
-			return s, engine.Tag(err, engine.ErrNotYet)
+			return s, engine.Tag(a.withOutput(err, res), engine.ErrNotYet)
 		}
 		return s, nil
 	case a.Creates != nil:
@@ -190,10 +197,15 @@ func reportExec(_ execArgs, s execState) execResults { return s.Answer }
 
 func planExec(p engine.Planning, a execArgs, s execState) (engine.Planned, execResults) {
 	all := []string{"exit_code", "stderr", "stdout"}
+	mayBeLeftOut := a.hasProof() || p.Unknown["creates"] || p.Unknown["unless"]
+	if mayBeLeftOut || p.Unknown["read_only"] {
+		all = append(all, "changed")
+	}
+	predicted := execResults{Changed: !a.ReadOnly}
 	p.Observed = p.Observed && !(s.Checked && p.Behind)
 	switch {
 	case p.Unknown["argv"] || p.Unknown["shell"] || p.Unknown["script"]:
-		return engine.Planned{Needed: true, Summary: "run a program (known during the run)", Unknown: all}, execResults{}
+		return engine.Planned{Needed: true, Summary: "run a program (known during the run)", Unknown: all}, predicted
 	case p.Observed && s.Checked && s.Created:
 		return engine.Planned{Summary: "not needed: " + firstLine(*a.Unless) + " succeeds"}, execResults{}
 	case p.Observed && a.Creates != nil && s.Created:
@@ -208,7 +220,7 @@ func planExec(p engine.Planning, a execArgs, s execState) (engine.Planned, execR
 	if !p.Observed && a.Unless != nil {
 		planned.Summary += ", unless " + firstLine(*a.Unless) + " succeeds"
 	}
-	return planned, execResults{}
+	return planned, predicted
 }
 
 // commandLine returns the command on one line.
@@ -265,17 +277,17 @@ func applyExec(ctx context.Context, h engine.Hands, a execArgs, s execState) (ex
 	case !errors.Is(err, conn.ErrOutcomeUnknown) && ctx.Err() == nil:
 		return execResults{}, engine.Definite(err) // conn.Host guarantees that the program did not start
 	default:
-		return execResults{}, err
+		return execResults{}, a.withOutput(err, res)
 	}
 	r, err := a.resultsOf(res)
-	return r, engine.Definite(err)
+	return r, engine.Definite(a.withOutput(err, res))
 }
 
 // resultsOf returns the results of a program that has ended. Its output must be complete
 // and valid text, since values in a playbook are text: anything else would be passed on
 // as something that the program did not write.
 func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
-	r := execResults{ExitCode: res.ExitCode, Stdout: string(res.Stdout), Stderr: string(res.Stderr)}
+	r := execResults{Changed: !a.ReadOnly, ExitCode: res.ExitCode, Stdout: string(res.Stdout), Stderr: string(res.Stderr)}
 	codes := a.SuccessCodes
 	if codes == nil {
 		codes = []int{0}
@@ -297,6 +309,19 @@ func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
 	return r, nil
 }
 
+// withOutput attaches to an error, which may be nil, what the program has written.
+func (a execArgs) withOutput(err error, res conn.Result) error {
+	if err == nil {
+		return nil
+	}
+	r := execResults{ExitCode: res.ExitCode}
+	if !a.Sensitive {
+		r.Stdout = strings.ToValidUTF8(string(res.Stdout), "\uFFFD")
+		r.Stderr = strings.ToValidUTF8(string(res.Stderr), "\uFFFD")
+	}
+	return engine.WithAnswer(err, r)
+}
+
 // settleExec uses creates and unless to determine whether the program took effect. Without them
 // this is unknown, and the operator has to check.
 func settleExec(ctx context.Context, l engine.Look, a execArgs, before execState) (engine.Settlement, execResults, error) {
@@ -307,7 +332,7 @@ func settleExec(ctx context.Context, l engine.Look, a execArgs, before execState
 		a.Unless = nil
 	}
 	s, err := observeExec(ctx, l, a)
-	return plans.Settlement(s.Created, true), execResults{}, err
+	return plans.Settlement(s.Created, true), execResults{Changed: true}, err
 }
 
 func verifyExec(ctx context.Context, l engine.Look, a execArgs, _ execResults) error {

@@ -65,6 +65,8 @@ type httpArgs struct {
 	ReadOnly     bool              `play:"read_only" doc:"The request changes nothing, so it is also sent in a plan." default:"false"`
 	Repeatable   *bool             `play:"repeatable" doc:"Whether sending it twice does no harm. If true, and its answer was lost, a retry block or a resume sends it again without asking. If false, that needs a typed confirmation, which --yes does not give." default:"a resume asks, and --yes answers"`
 	Sensitive    bool              `play:"sensitive" doc:"Whether the body of the answer is sensitive, and so is neither shown nor recorded." default:"false"`
+	IgnoreErrors bool              `play:"ignore_errors" doc:"If the request cannot be sent or is refused, warn and continue. The task then has the status failed. A lost answer to a change still stops the run." default:"false"`
+	Volatile     bool              `play:"volatile" doc:"With read_only: the answer varies. A plan does not send the request, and treats its results as unknown." default:"false"`
 	InRehearsal  bool              `play:"in_rehearsal" doc:"Also send it in a rehearsal and in reproduce." default:"false"`
 	AnswerWithin *string           `play:"answer_within,duration" doc:"How long one attempt may take." default:"30s"`
 
@@ -114,6 +116,8 @@ func checkHTTP(a httpArgs) error {
 	switch {
 	case a.ReadOnly && slices.Contains([]string{http.MethodPut, http.MethodPatch, http.MethodDelete}, a.method()):
 		return wrong("read_only", "%s changes something, and a plan would send it. Remove read_only.", a.method())
+	case a.Volatile && !a.ReadOnly:
+		return wrong("volatile", "A plan never knows the answer to a change. Set read_only = true, or remove volatile.")
 	case a.SuccessCodes != nil && (len(a.SuccessCodes) == 0 || slices.Min(a.SuccessCodes) < 200 || slices.Max(a.SuccessCodes) > 599):
 		return wrong("success_codes", "List status codes from 200 to 599, such as [200, 404].")
 	case a.TokenEnv != "" && a.TokenFile != "":
@@ -141,6 +145,9 @@ func checkHTTP(a httpArgs) error {
 func observeHTTP(ctx context.Context, l engine.Look, a httpArgs) (s httpState, err error) {
 	if err := a.checkProxy(l.Host); err != nil || !a.ReadOnly {
 		return s, err
+	}
+	if a.Volatile && l.Began.IsZero() { // in a plan
+		return s, engine.ErrImagined
 	}
 	r, err := newRequest(a)
 	if err != nil {

@@ -111,10 +111,10 @@ func (r *request) send(ctx context.Context, from conn.Reader) (httpResults, erro
 		answer.Body = "" // the error would quote it
 	}
 	if !r.accepts(resp.StatusCode) && isOfGateway(resp.StatusCode) {
-		return answer, fmt.Errorf("%s %s, which comes from a gateway that may have passed it on", what, describeRefusal(answer))
+		return answer, engine.WithAnswer(fmt.Errorf("%s %s, which comes from a gateway that may have passed it on", what, describeRefusal(answer)), answer)
 	}
 	if !r.accepts(resp.StatusCode) {
-		return answer, engine.Definite(fmt.Errorf("%s %s", what, describeRefusal(answer)))
+		return answer, engine.Definite(engine.WithAnswer(fmt.Errorf("%s %s", what, describeRefusal(answer)), answer))
 	}
 	if err != nil {
 		return answer, fmt.Errorf("%s got only a part of its answer: %w", what, err)

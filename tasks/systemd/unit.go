@@ -12,7 +12,7 @@ import (
 
 type unitArgs struct {
 	Unit          string `play:"unit,cluster,unit,nosecret" doc:"The unit, with its suffix."`
-	State         string `play:"state,required" enum:"started stopped restarted masked unmasked enabled" doc:"The state to reach. restarted always stops and starts the unit; unmasked does not start it; enabled lets the host start it at each boot, and changes nothing now."`
+	State         string `play:"state,required" enum:"started stopped restarted reloaded masked unmasked enabled" doc:"The state to reach. restarted always stops and starts the unit; reloaded has a unit other than etcd's read its configuration again, and starts it if it does not run; unmasked does not start it; enabled lets the host start it at each boot, and changes nothing now."`
 	Wait          *bool  `play:"wait" doc:"Wait until the unit is active. The first members of a new cluster become active only once there is a quorum, so start all of them with wait = false." default:"true"`
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`
 
@@ -92,7 +92,7 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	if s.NeedReload && !a.stops() && etcdunit.TraitsOf(a.Unit).IsUnit {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "unit files have changed, but systemd has not reloaded them; the unit will start with the old ones"})
 	}
-	if a.State != "restarted" {
+	if a.State != "restarted" && !a.reloads() {
 		// The unit may reach the state by itself: a member that was removed from its
 		// cluster exits, and a unit that fails is started again.
 		planned.Unknown = append(planned.Unknown, "changed")

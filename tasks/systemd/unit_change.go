@@ -209,6 +209,7 @@ func goneUnit(ctx context.Context, l engine.Look, a unitArgs) (string, error) {
 }
 
 func advanceUnit(host, _ string, a unitArgs, r unitResults, w *world.World) {
+	a = a.withoutReload()
 	switch state := a.State; {
 	case state == "enabled" && a.Unit == w.Cluster.Unit:
 		w.Host(host).Enabled = true

@@ -108,7 +108,7 @@ func (s unitState) satisfies(a unitArgs) bool {
 	case "enabled":
 		return !s.Disabled
 	}
-	return false // restarted: always restart it
+	return false // a restart or a reload is always needed
 }
 
 func (s unitState) results(changed bool) unitResults {

@@ -14,7 +14,7 @@ import (
 func Unit() *engine.Type {
 	return engine.Define(engine.Spec[unitArgs, memberState, unitResults]{
 		Name: "systemd_unit", Purpose: engine.RunsUnit,
-		Doc: "Starts, stops, restarts, masks, unmasks or enables a unit. " +
+		Doc: "Starts, stops, restarts, reloads, masks, unmasks or enables a unit. " +
 			"A masked unit is stopped, and nothing can start it, not even a reboot, until it is unmasked. " +
 			"A unit that systemd keeps restarting after failures counts as neither started nor stopped. " +
 			"Stopping or restarting a healthy member is refused if the cluster would lose its quorum. " +
@@ -44,9 +44,15 @@ func Unit() *engine.Type {
 			for _, w := range s.container.listWarnings(h.Host.Name()) {
 				h.Warn(w.Summary, w.Detail)
 			}
+			if a.reloads() {
+				return applyReload(ctx, h, a, s.unitState)
+			}
 			return applyUnit(ctx, h, a, s.unitState)
 		},
 		Settle: func(ctx context.Context, l engine.Look, a unitArgs, s memberState) (engine.Settlement, unitResults, error) {
+			if a.reloads() {
+				return engine.Partial, unitResults{}, nil // a reload leaves no trace, and may be repeated
+			}
 			return settleUnit(ctx, l, a, s.unitState)
 		},
 		Footprint: func(ctx context.Context, l engine.Look, a unitArgs, s memberState) engine.Footprint {
@@ -67,6 +73,9 @@ type memberState struct {
 
 // observeMember also asks the process of a member that is going to be stopped.
 func observeMember(ctx context.Context, l engine.Look, a unitArgs) (s memberState, err error) {
+	if err := a.refuseReload(l.Cluster); err != nil {
+		return s, err
+	}
 	stopsMember := a.Unit == l.Cluster.Unit && (a.stops() || a.State == "restarted")
 	var process processState
 	var reading sync.WaitGroup
@@ -86,6 +95,9 @@ func observeMember(ctx context.Context, l engine.Look, a unitArgs) (s memberStat
 }
 
 func precheckMember(ctx context.Context, l engine.Look, a unitArgs, w *world.World) error {
+	if err := a.refuseReload(l.Cluster); err != nil {
+		return err
+	}
 	if err := precheckContainer(ctx, l, a); err != nil {
 		return err
 	}
@@ -100,7 +112,7 @@ func guardMember(host string, a unitArgs, s memberState, w *world.World) world.V
 }
 
 func verifyMember(ctx context.Context, l engine.Look, a unitArgs, r unitResults) error {
-	if err := verifyUnit(ctx, l, a, r); err != nil {
+	if err := verifyUnit(ctx, l, a.withoutReload(), r); err != nil {
 		return err
 	}
 	startedMember := a.Unit == l.Cluster.Unit && a.starts() && r.Changed

@@ -16,6 +16,9 @@ type outcome struct {
 
 // outcomeOf returns what an attempt came to.
 func outcomeOf(s *step, t runs.RecordedTask) outcome {
+	if t.How == runs.Ignored {
+		return outcome{"failed, ignored", "fail"}
+	}
 	switch t.Status {
 	case runs.OK:
 	case runs.Skipped:

@@ -16,6 +16,10 @@ import (
 
 // rememberFailure keeps a failure for the end of the run.
 func (r *Reporter) rememberFailure(e *runs.Entry, ev runs.Event) {
+	if ev.How == runs.Ignored {
+		r.ignored = lists.AppendNew(r.ignored, ev.Address)
+		return
+	}
 	if e.Kind == runs.CallEntry && len(ev.Diagnostics) == 0 {
 		return // the task in the called playbook has reported the reason
 	}
@@ -101,6 +105,9 @@ func (r *Reporter) summaryText(ev runs.Event) string {
 		b.WriteString(" The cluster could tolerate a failure throughout.")
 	}
 	b.WriteString("\n")
+	if len(r.ignored) > 0 {
+		fmt.Fprintf(&b, "%s %s.\n", p.yellow("Ignored failures:"), strings.Join(r.ignored, ", "))
+	}
 	if ev.Message != "" {
 		b.WriteString(ev.Message + "\n")
 	}

@@ -159,12 +159,19 @@ func EventRecord(ev runs.Event, findings func(engine.Diagnostics) json.RawMessag
 	switch ev.Kind {
 	case runs.TaskEnd:
 		r.Changed = &ev.Changed
+		if ev.How == runs.Ignored {
+			r.Level = "warn"
+		}
 	case runs.Summary:
 		r.CarryOver = ev.CarryOver
 		if exposed := ev.Exposed.Seconds(); exposed > 0 || !ev.Blind {
 			r.Exposed, r.NoQuorum = &exposed, ev.NoQuorum.Seconds()
 		}
 	case runs.Finding:
+		if ev.Status == runs.OK { // a playbook's message
+			r.Type = "message"
+			break
+		}
 		r.Level = "warn"
 		if ev.Diagnostics.HasErrors() {
 			r.Level = "error"

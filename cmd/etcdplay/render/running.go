@@ -47,6 +47,7 @@ type Reporter struct {
 	part    string // calls and phase that the last line belongs to
 	outputs []runs.PlannedOutput
 	failed  []runs.Event      // ends of tasks that failed outside rescue and always
+	ignored []string          // addresses of the tasks whose failure was ignored
 	phase   string            // that the failure happened in
 	undid   map[string]string // what rescue and always tasks have done, by address
 	changes []change          // that the run has made; none of a phase whose rescue has changed something
@@ -83,6 +84,10 @@ func (r *Reporter) Event(ev runs.Event) {
 	case runs.Finding:
 		if ev.Status == runs.Rescued {
 			r.changes = slices.DeleteFunc(r.changes, func(c change) bool { return c.address == ev.Address })
+		}
+		if ev.Status == runs.OK { // a playbook's message, which may have a command to copy
+			s.Print(ev.Message + "\n")
+			break
 		}
 		s.Tell(r.findingText(ev))
 	case runs.Asked:
@@ -313,6 +318,8 @@ func (r *Reporter) describeEnd(e *runs.Entry, ev runs.Event) string {
 	}
 	var how string
 	switch {
+	case ev.How == runs.Ignored:
+		how = p.yellow("failed, ignored")
 	case ev.Status == runs.Failed || ev.Status == runs.Refused:
 		how = p.red(strings.ToUpper(string(ev.Status)) + " after " + Span(ev.Elapsed))
 	case ev.Status == runs.UnknownEnd:

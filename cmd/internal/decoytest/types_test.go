@@ -23,7 +23,7 @@ import (
 // withoutRequests are the task types that send no request to the API of the inventory's cluster. TestTypesSpareDecoy tries
 // every other type, also a new one.
 var withoutRequests = strings.Fields(`
-	assert confirm playbook wait clock exec http
+	assert confirm playbook wait clock debug exec http
 	file directory stat upload download move remove chown systemd_dropin systemd_timer systemd_journal
 	certificate_files certificate_trust certificate_stage certificate_handshakes certificate_switch certificate_authority
 	etcd_certificates etcd_host etcd_peers etcd_peer_ports etcd_attempt etcd_srv etcd_discovery

@@ -11,6 +11,7 @@ func taskFeatures() []feature {
 		change, change, unrepeatableCommand, provenCommand, read, exitCode, retriedRead, localValue, conditionalTask, assertion,
 		itemLoop, hostLoop, parallelLoop, fileAndReload, fileOnHosts, templateFile, movedFile,
 		declaredSecret, markedSecret, decodedSecret, rotatingSecret, fragment, call, provenCommand, fileAndReload,
+		ignoredFailure, message, commandAndHandler, volatileRead, computedValue, productLoop, unitReload,
 	}
 }
 
@@ -58,6 +59,55 @@ func exitCode(g *generator) string {
 	name, in := g.name(), g.input()
 	g.offer(in.isSecret, `"code ${task.%s.exit_code}"`, name)
 	return g.exec(name, "change", in, block("postcondition", "condition = self.exit_code == 0", `error_message = "Wrong code."`))
+}
+
+// ignoredFailure always fails, and its output contains its input.
+func ignoredFailure(g *generator) string {
+	name, more := g.name(), []string{"ignore_errors = true"}
+	if g.oneIn(2) {
+		more = append(more, readOnly)
+	}
+	text, result := g.execOrHTTP(name, "broken", g.input(), more...)
+	g.offer(false, `"${task.%s.status} ${%s != ""}"`, name, result)
+	return text + g.exec(g.name(), "change", g.input(), "when = task."+name+`.status == "failed"`)
+}
+
+func message(g *generator) string { return task("debug", g.name(), "msg = "+g.publicInput().expr) }
+
+// commandAndHandler has a command that may be unnecessary, and another command that follows only a change.
+func commandAndHandler(g *generator) string {
+	name := g.name()
+	proof := pick(g.random, []string{"", `unless = "true"`, "creates = " + strconv.Quote(g.site.path("work", g.step(name)))})
+	text := g.exec(name, "change", g.input(), proof)
+	g.offer(false, `"changed ${task.%s.changed}"`, name)
+	return text + g.exec(g.name(), "change", g.input(), "when = task."+name+".changed")
+}
+
+// volatileRead gives a command an argument that differs each time. The command does not store it.
+func volatileRead(g *generator) string {
+	text, result := g.execOrHTTP(g.name(), "varying", g.literal(), readOnly, "volatile = true")
+	return text + g.exec(g.name(), "change", g.input(), "stdin = "+result)
+}
+
+func computedValue(g *generator) string {
+	in := g.input()
+	expr := fmt.Sprintf(pick(g.random, []string{
+		`yamlencode({ a = [%s] })`, `basename("/a/b${%s}")`, `"sum ${sum([1, length(%s)])}"`,
+		`"order ${timecmp(run.started_at, timeadd(run.started_at, "${length(%s)}s"))}"`,
+	}), in.expr)
+	g.offer(in.isSecret, "%s", expr)
+	return g.file(g.name(), expr)
+}
+
+func productLoop(g *generator) string {
+	pairs := `{ for pair in setproduct(cluster.members, ["x"]) : "${pair[0].name}-${pair[1]}" => pair[0] }`
+	return g.loop("each.key", "for_each = "+pairs, "on = each.value")
+}
+
+func unitReload(g *generator) string {
+	name := g.name()
+	g.offer(false, `"${task.%s.changed} ${task.%[1]s.active_state}"`, name)
+	return task("systemd_unit", name, "on = cluster.members[0]", `unit = "proxy.service"`, `state = "reloaded"`)
 }
 
 func localValue(g *generator) string {

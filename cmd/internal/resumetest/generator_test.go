@@ -159,10 +159,14 @@ func (g *generator) input() value {
 	return pick(g.random, g.values)
 }
 
+func (g *generator) publicInput() value {
+	public := lists.Filter(g.values, func(v value) bool { return !v.isSecret })
+	return pick(g.random, append(public, g.literal()))
+}
+
 // condition returns an expression with the given result. The plan often cannot know that result.
 func (g *generator) condition(holds bool) string {
-	public := lists.Filter(g.values, func(v value) bool { return !v.isSecret })
-	operand := pick(g.random, append(public, g.literal())).expr
+	operand := g.publicInput().expr
 	if holds {
 		return operand + ` != "never"`
 	}

@@ -31,6 +31,9 @@ type site struct {
 	dir string
 }
 
+// proxyUnit is a unit that playbooks can reload. It counts its reloads.
+const proxyUnit = "[Service]\nExecStart=/bin/sleep 86400\nExecReload=/bin/sh -c 'test ! -e tmp/broken && echo >>tmp/reloads'\n"
+
 func newSite(t *testing.T) *site {
 	var tags []string
 	if conntest.WantsSlow() {
@@ -46,6 +49,9 @@ func newSite(t *testing.T) *site {
 	s.runSandbox(t, "up", "--members", "0", "--spares", "3")
 	t.Cleanup(func() { s.runSandbox(t, "down") })
 	s.inventory = readFile(t, filepath.Join(s.sandbox, "inventory.hcl"))
+	for _, host := range s.findInSandbox(t, "hosts/*") {
+		must(t, os.WriteFile(filepath.Join(host, "etc/systemd/system/proxy.service"), []byte(proxyUnit), 0o600))
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{kind}/{step}", s.answer)
 	server := httptest.NewServer(mux)

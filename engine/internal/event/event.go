@@ -106,3 +106,13 @@ func ChooseGoOn(id, cause string) string {
 	}
 	return resume
 }
+
+// Inform returns the event that shows a playbook's message. task is any event of the task that has the message.
+func Inform(task Event, message string) Event {
+	separator := ": "
+	if strings.Contains(message, "\n") {
+		separator = ":\n"
+	}
+	task.Kind, task.Status, task.Message = Finding, outcome.OK, task.Address+separator+message
+	return task
+}

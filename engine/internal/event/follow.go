@@ -289,6 +289,11 @@ func (f *Follower) takeDone(l history.DoneLine, before world.Budget) []Event {
 	if l.Budget != nil && *l.Budget != before {
 		ev.Before, ev.After = &before, l.Budget
 	}
+	if l.How == outcome.Ignored {
+		ev.Message = l.Message
+	} else if l.Message != "" {
+		evs = append(evs, Inform(ev, l.Message))
+	}
 	return append(evs, ev)
 }
 

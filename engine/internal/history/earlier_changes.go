@@ -110,10 +110,7 @@ func (f *State) WithEarlierChange(r Repeat, results cty.Value) cty.Value {
 			attrs[name] = recorded.GetAttr(name)
 		}
 	}
-	if changed, ok := attrs["changed"]; ok && changed.Type() == cty.Bool {
-		attrs["changed"] = cty.True
-	}
-	return cty.ObjectVal(attrs)
+	return evaluate.WithChanged(cty.ObjectVal(attrs), true)
 }
 
 // decodeResults returns false unless the run journal has all results of the attempt.

@@ -138,7 +138,12 @@ type DoneLine struct {
 	At      time.Time      `json:"at"`
 	// Sums has salted checksums of the sensitive results.
 	Sums map[string]secret.Sum `json:"sums,omitempty"`
+	// Message is the cause of an ignored failure, or a message for the operator.
+	Message string `json:"message,omitempty"`
 }
+
+// HasResults reports whether the task has run, and so has results beside its status.
+func (l DoneLine) HasResults() bool { return l.Status == outcome.OK || l.How == outcome.Ignored }
 
 // FailLine ends an attempt that failed. If its effect is unknown, the intent before it
 // stays open.

@@ -239,7 +239,7 @@ func (l DoneLine) task() (RecordedTask, error) {
 	}
 	return RecordedTask{
 		Address: l.Task, Type: l.Type, Effect: l.Effect, Host: l.Host, Status: l.Status, How: l.How,
-		Changed: l.Changed, Results: v, At: l.At, Elapsed: l.Elapsed, Phase: l.Phase, Place: l.Place,
+		Changed: l.Changed, Results: v, At: l.At, Elapsed: l.Elapsed, Phase: l.Phase, Place: l.Place, Message: l.Message,
 	}, nil
 }
 

@@ -36,5 +36,6 @@ const (
 	Already    How = "already"    // nothing had to be changed
 	Reconciled How = "reconciled" // the answer was lost, and the live state shows that the task took effect
 	LeftOut    How = "left out"   // by a rehearsal, since a sandbox cannot contain it
+	Ignored    How = "ignored"    // the task has failed, and the run continues because of ignore_errors
 	Recorded   How = "recorded"   // from the journal of the interrupted run
 )

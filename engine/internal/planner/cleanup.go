@@ -64,6 +64,7 @@ func (w *planWalk) cleanupRounds(t *engine.Task, s *engine.Scope) []Cleanup {
 
 // startsMember reports whether the task would start a member that the plan has stopped.
 func (w *planWalk) startsMember(t *engine.Task, host, address string, s *engine.Scope) bool {
+	defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { w.addWarnings(engine.Diagnostics{d}) })
 	unit := w.program.Cluster.On(host).Unit
 	if h := w.world.Hosts[host]; h == nil || h.Units[unit] != "stopped" || t.Type.Role != engine.Plain {
 		return false

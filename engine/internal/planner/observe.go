@@ -130,6 +130,7 @@ func (w *planWalk) observeTogether(ctx context.Context, t *engine.Task, rs []eva
 		all.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
+			defer evaluate.OnPanic(t, r.Address, func(d engine.Diagnostic) { err = engine.Diagnostics{d} })
 			state, err = read(ctx)
 		})
 		w.observed[r.Address] = func(context.Context) (engine.State, error) { return state, err }

@@ -46,6 +46,9 @@ func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	if t.Description != "" {
 		what += " (" + strings.TrimSuffix(prose.OneLine(t.Description), ".") + ")"
 	}
+	if e.Args != cty.NilVal && evaluate.MayIgnoreErrors(t, e.Args) {
+		what += " (may fail)"
+	}
 	e.Own, e.Action = true, engine.Action{Do: what + " on", Whom: e.Host}
 	switch {
 	case e.Host != "":

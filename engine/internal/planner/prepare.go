@@ -2,6 +2,7 @@ package planner
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -23,18 +24,25 @@ func (m *planner) prepareReads(ctx context.Context, p *engine.Program) (stop fun
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var preparing sync.WaitGroup
-	for _, t := range tasks {
+	panics := make([]engine.Diagnostics, len(tasks))
+	for i, t := range tasks {
 		_, scope, _, _ := evaluate.TargetHost(t, s) // runsWithoutHost has found no error
 		args, ds := t.Args.Bind(scope)
-		if ds.HasErrors() || m.env.Containment.WhyLeftOut(p, t.Type, "", args) != "" {
+		if ds.HasErrors() {
 			continue // the plan reports that at its turn
 		}
 		plain, _ := args.UnmarkDeep()
-		preparing.Go(func() { t.Type.Prepare(ctx, m.env.NewLook(p, nil), plain) })
+		preparing.Go(func() {
+			defer evaluate.OnPanic(t, "task."+t.Name, func(d engine.Diagnostic) { panics[i] = engine.Diagnostics{d} })
+			if m.env.Containment.WhyLeftOut(p, t.Type, "", args) == "" {
+				t.Type.Prepare(ctx, m.env.NewLook(p, nil), plain)
+			}
+		})
 	}
 	return func() {
 		cancel()
 		preparing.Wait()
+		m.addWarnings(slices.Concat(panics...))
 	}
 }
 

@@ -101,7 +101,7 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 		return cty.NilVal, false
 	}
 	e := w.newEntry(t, r.Address, place)
-	e.Host, e.Recorded, e.Skipped = l.Host, true, l.Status != outcome.OK
+	e.Host, e.Recorded, e.Skipped = l.Host, true, !l.HasResults()
 	if t.Call != nil {
 		e.Kind = CallEntry
 	}

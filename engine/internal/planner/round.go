@@ -15,8 +15,9 @@ import (
 )
 
 // planLoop plans one task with all its rounds and puts its results into s.
-func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) error {
+func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) (err error) {
 	address := w.prefix + "task." + t.Name
+	defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { err = w.stopPlan(nil, d) })
 	var begun []string
 	if w.resumed != nil {
 		begun = w.resumed.past.Loops[address]
@@ -168,7 +169,8 @@ func (w *planWalk) planRound(ctx context.Context, t *engine.Task, r evaluate.Rou
 	return w.planFreshRound(ctx, t, r, place, perhaps)
 }
 
-func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, perhaps bool) (cty.Value, error) {
+func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, perhaps bool) (_ cty.Value, err error) {
+	defer evaluate.OnPanic(t, r.Address, func(d engine.Diagnostic) { err = w.stopPlan(nil, d) })
 	e := w.newEntry(t, r.Address, place)
 	host, s, hostKnown, hds := evaluate.TargetHost(t, r.Scope)
 	e.Host, e.Perhaps = host, perhaps
@@ -208,14 +210,18 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 	if later {
 		e.Checks = append(e.Checks, "precondition is checked during the run")
 	}
-	if e.Perhaps && !perhaps {
+	mayFail := evaluate.MayIgnoreErrors(t, args)
+	if mayFail {
+		e.Checks = append(e.Checks, "a failure is only a warning")
+	}
+	if (e.Perhaps || mayFail) && !perhaps {
 		defer w.beginDoubt()()
 	}
 	v, err := w.planByRole(ctx, t, e, s, hostKnown)
 	if err != nil {
 		return cty.NilVal, err
 	}
-	if e.Perhaps && place == engine.InPhase {
+	if mayFail || (e.Perhaps && place == engine.InPhase) {
 		v = maybeResults(v)
 	}
 	return v, nil

@@ -44,6 +44,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
 	e.Usual = planned.Usual
+	t.Type.UsualOf(e.Args) // a panic is reported here, because those who show the plan know no task
 	e.WithoutProgress = evaluate.HasDefaultTimeout(t) && t.Type.NewWatcher(args) != nil
 	e.templates = judgeTemplates(t, planned.Unused)
 	w.addWarnings(planned.Warnings)
@@ -195,7 +196,8 @@ func (w *planWalk) failObservation(t *engine.Task, e *Entry, err error) error {
 	}
 	failed, cause := w.plan.Failed, w.plan.cause
 	stop := w.stopUnobserved(t, e, err)
-	if t.KeepGoing {
+	isIgnored := evaluate.MayIgnoreErrors(t, e.Args) && !errors.Is(err, conn.ErrRefused)
+	if t.KeepGoing || isIgnored {
 		e.Later = true
 		w.warnInstead(failed, cause)
 		return nil
@@ -205,6 +207,9 @@ func (w *planWalk) failObservation(t *engine.Task, e *Entry, err error) error {
 
 // stopUnobserved stops the plan at an entry whose state cannot be read.
 func (w *planWalk) stopUnobserved(t *engine.Task, e *Entry, err error) error {
+	if findings, hasPanicked := err.(engine.Diagnostics); hasPanicked {
+		return w.stopPlan(nil, findings...)
+	}
 	if choice, isChoice := errors.AsType[*engine.ChoiceError](err); isChoice { // the playbook has no mistake, so its source would not help
 		finding := evaluate.TaskFinding(t, outcome.CodeTask, "A choice is needed", engine.Capitalize(choice.Error()), e.Address, nil)
 		finding.Subject = nil
@@ -228,7 +233,10 @@ func (w *planWalk) stopUnobserved(t *engine.Task, e *Entry, err error) error {
 	if t.OnEach != nil { // else the user cannot tell which host it is
 		text = "on " + e.Host + ": " + text
 	}
-	return w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeTask, "Task failed", evaluate.Sentence(text), e.Address, nil))
+	finding := evaluate.TaskFinding(t, outcome.CodeTask, "Task failed", evaluate.Sentence(text), e.Address, nil)
+	finding.Notes = evaluate.ListOutputTail(t, err, func(output string) string { return output }) // masked with the plan
+	w.plan.rejected = append(w.plan.rejected, *e)                                                 // the output may quote its arguments
+	return w.stopPlan(err, finding)
 }
 
 // dataSize returns the size of the cluster's largest database, or if no member answers, that of the

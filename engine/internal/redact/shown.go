@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
 // MaskPlan calls AddPlan, and then masks the secrets that String would leave in those texts of p that are from outside,
@@ -21,6 +22,11 @@ func (s *Scrubber) MaskPlan(p *planner.Plan) {
 	}
 	p.Outputs = MaskOutputs(s, p.Outputs)
 	p.Failed = s.maskFindings(p.Failed)
+	for i, d := range p.Notes {
+		if d.Code == outcome.CodeTask { // a failure that does not stop the plan
+			p.Notes[i] = s.maskFindings(engine.Diagnostics{d})[0]
+		}
+	}
 }
 
 // MaskEntry is MaskPlan for one entry, whose type may be nil. It does not write to what the entry points to.
@@ -91,6 +97,7 @@ func (s *Scrubber) maskFindings(ds engine.Diagnostics) engine.Diagnostics {
 		if d.Code == outcome.CodeCondition {
 			d.Detail = Derived(s, d.Detail)
 		}
+		d.Notes = changeEach(d.Notes, s.maskQuotation)
 		d.Values = slices.Clone(d.Values)
 		for i := range d.Values {
 			d.Values[i].Value = s.maskDerived(d.Values[i].Value)
@@ -102,7 +109,7 @@ func (s *Scrubber) maskFindings(ds engine.Diagnostics) engine.Diagnostics {
 var (
 	// quotation matches the beginning of what a message quotes: the words of a program after its exit code, a response
 	// after its status, or the lines of a log.
-	quotation = lazyregexp.New(`(?:code|status|answered with) \d+[^:\n]*: |\b(?:says|said|log|journal|sign_command|sudo): |:\n| UTC\] `)
+	quotation = lazyregexp.New(`(?:code|status|answered with) \d+[^:\n]*: |\b(?:says|said|log|journal|sign_command|sudo): |:\n| UTC\] |^std(?:out|err) \| `)
 	command   = lazyregexp.New("`etcdplay [^`\n]*`")
 )
 
@@ -115,6 +122,9 @@ func (s *Scrubber) maskQuotation(message string) string {
 	begin := found[0][1]
 	return message[:begin] + maskExcept(command, message[begin:], s.outside)
 }
+
+// Output masks all secrets in the output of a command.
+func Output(s *Scrubber, text string) string { return secret.MaskFile(s.Known(s.outside(text))) }
 
 // Message is String for a single message, which may end with a quotation of a log, a response or a command's output.
 func (s *Scrubber) Message(text string) string { return s.String(s.maskQuotation(text)) }

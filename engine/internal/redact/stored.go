@@ -16,7 +16,7 @@ import (
 // holdsOutsideText reports whether an argument, a result or a field of this name has the text of a file, a key,
 // a log, a request or a command.
 func holdsOutsideText(name string) bool {
-	return slices.Contains([]string{"body", "content", "env", "errors", "headers", "lines", "stderr", "stdin", "stdout", "value"}, strings.ToLower(name))
+	return slices.Contains([]string{"body", "content", "env", "errors", "headers", "lines", "msg", "stderr", "stdin", "stdout", "value"}, strings.ToLower(name))
 }
 
 // topName returns the name of the argument or result in which path lies.

@@ -9,7 +9,7 @@ task "exec" "e" {
   notify        = "x"
   tags          = ["a"]
   delegate_to   = "x"
-  ignore_errors = true
+  allow_failure = true
   changed_when  = false
   failed_when   = false
   retries       = 3

@@ -28,7 +28,7 @@ task "download" "c" {
 task "systemd_unit" "d" {
   on    = var.failed
   unit  = "../x.service"
-  state = "reloaded"
+  state = "sleeping"
 }
 
 task "etcd_member_remove" "e" {

@@ -59,7 +59,20 @@ func taskTable(r *runs.Record) string {
 		fmt.Fprintf(&b, "  %s\t%s\t%s\t%s%s\t%s\t%s\t%s\n", t.At.UTC().Format(time.RFC3339), place, t.Address,
 			t.Type, prose.OnHost(t.Host), t.Status, how, render.Span(t.Elapsed))
 	}
-	return Table(b.String())
+	return Table(b.String()) + listMessages(r)
+}
+
+// listMessages returns the playbook's messages and the causes of failures, with the output of commands.
+func listMessages(r *runs.Record) string {
+	var messages []string
+	for _, t := range r.History {
+		message := "\n  " + t.Address + ": " + strings.ReplaceAll(t.Message, "\n", "\n    ") + "\n"
+		isListed := slices.ContainsFunc(messages, func(earlier string) bool { return strings.HasPrefix(earlier, message) })
+		if t.Message != "" && !isListed {
+			messages = append(messages, message)
+		}
+	}
+	return strings.Join(messages, "")
 }
 
 // Records returns the same as records.
@@ -71,7 +84,11 @@ func Records(r *runs.Record) []render.Record {
 			Task: t.Address, TaskType: t.Type, Effect: string(t.Effect), Host: t.Host, Status: string(t.Status), How: string(t.How),
 			Changed: &t.Changed, Seconds: t.Elapsed.Seconds(),
 		}
-		rec.Data = map[string]any{"at": t.At.UTC(), "results": render.Outputs([]runs.PlannedOutput{{Name: t.Address, Value: t.Results}})[t.Address].Value}
+		data := map[string]any{"at": t.At.UTC(), "results": render.Outputs([]runs.PlannedOutput{{Name: t.Address, Value: t.Results}})[t.Address].Value}
+		if t.Message != "" {
+			data["message"] = t.Message
+		}
+		rec.Data = data
 		all = append(all, rec)
 	}
 	var outs []runs.PlannedOutput

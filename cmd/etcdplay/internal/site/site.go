@@ -77,14 +77,21 @@ func New(environ []string, view View) Site {
 // Types returns all task types. The caller must not change the list.
 func (s *Site) Types() []*engine.Type { return s.types() }
 
+// laterNames are the names of shipped task types that a site may have used first. The site's type then replaces the shipped
+// type, so no shipped playbook may use these types.
+var laterNames = []string{"debug"}
+
 // AddTypes adds the task types of a site's own program.
 func (s *Site) AddTypes(own []*engine.Type) error {
-	for _, t := range own {
-		all := s.Types()
+	for i, t := range own {
+		all := slices.DeleteFunc(slices.Clone(s.Types()), func(other *engine.Type) bool {
+			isShipped := !slices.Contains(own[:i], other)
+			return isShipped && other.Name == t.Name && slices.Contains(laterNames, t.Name)
+		})
 		if slices.ContainsFunc(all, func(other *engine.Type) bool { return other.Name == t.Name }) {
 			return engine.Tag(fmt.Errorf("this program has two task types called %s; give yours another name, such as one that begins with the name of your site", t.Name), runs.ErrInput)
 		}
-		all = append(slices.Clip(all), t)
+		all = append(all, t)
 		s.types = func() []*engine.Type { return all }
 	}
 	return nil

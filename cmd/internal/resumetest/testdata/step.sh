@@ -5,6 +5,12 @@ cd "$1" || exit 2
 kind=$2
 step=$3
 
+fail() {
+	printf 'working on %s\n' "$INPUT"
+	printf 'cannot process %s\n' "$INPUT" >&2
+	exit 1
+}
+
 # gate records that a run is before or after the step's effect, and applies the fault that waits there, once.
 gate() {
 	for journal in state/etcdplay/runs/*/journal; do
@@ -25,12 +31,11 @@ gate() {
 		kill -9 "$pid"
 		;;
 	esac
-	printf 'cannot process %s\n' "$INPUT" >&2
-	exit 1
+	fail
 }
 
 case $kind in
-change | create | read | poll | fetch | token | rotating | note) ;;
+change | create | read | poll | fetch | token | rotating | note | broken | varying) ;;
 *)
 	echo "unknown kind $kind" >&2
 	exit 2
@@ -51,6 +56,8 @@ gate after
 
 read -r secret <control/secret
 case $kind in
+broken) fail ;;
+varying) echo "$$" ;;
 create | fetch) echo "$secret$step" ;;
 token) printf '{"access_token":"%s","expires_in":60}\n' "$secret$step" ;;
 rotating) printf '%s' "$secret" && cat control/generation ;;

@@ -144,6 +144,11 @@ func (m *machine) handleRequest(ctx context.Context, req Request) (Reply, error)
 	on := m.on
 	switch req.Op {
 	case Run:
+		if unit := reloadedUnit(req); unit != "" {
+			s := m.service(unit)
+			m.mu.Unlock()
+			return s.reloadProcess(ctx)
+		}
 		m.programs.Add(1)
 		m.mu.Unlock()
 		defer m.programs.Done()

@@ -29,10 +29,11 @@ import (
 
 // process is a child of the supervisor, the leader of its own process group.
 type process struct {
-	pid     int
-	command unitfile.Command
-	isMain  bool
-	ended   chan struct{} // closed when the process has ended
+	pid         int
+	command     unitfile.Command
+	isMain      bool
+	ended       chan struct{}       // closed when the process has ended
+	afterReload func(result string) // nil unless the process is from ExecReload=
 }
 
 // runCommands runs commands one after the other, as control processes or, for ExecStart= of a

@@ -133,6 +133,9 @@ func (s *service) afterMainEnded() {
 func (s *service) afterProcessEnded(p *process, ws syscall.WaitStatus) {
 	result := resultOf(ws)
 	s.pruneGroups() // if its group is empty now, forget it before the kernel reuses the number
+	if p.afterReload != nil {
+		p.afterReload(result)
+	}
 	if p == s.main {
 		s.main, s.mainPID, s.exitStatus = nil, 0, exitStatusOf(ws)
 		s.logf(5, "%s: Main process exited, code=%s", s.name, describeExit(ws))

@@ -213,7 +213,7 @@ func checkRelative(dir string) error {
 func (s *Service) applyExec(name, value string, sp Specifiers) error {
 	to := map[string]*[]Command{
 		"ExecStartPre": &s.ExecStartPre, "ExecStart": &s.ExecStart, "ExecStartPost": &s.ExecStartPost,
-		"ExecStop": &s.ExecStop, "ExecStopPost": &s.ExecStopPost,
+		"ExecReload": &s.ExecReload, "ExecStop": &s.ExecStop, "ExecStopPost": &s.ExecStopPost,
 	}[name]
 	if to == nil {
 		return errUnsupported

@@ -37,6 +37,7 @@ type Service struct {
 	ExecStartPre     []Command
 	ExecStart        []Command
 	ExecStartPost    []Command
+	ExecReload       []Command
 	ExecStop         []Command
 	ExecStopPost     []Command
 	Environment      []string // NAME=value, a later one wins
