@@ -31,10 +31,20 @@ func (s *Scrubber) MaskPlan(p *planner.Plan) {
 
 // MaskEntry is MaskPlan for one entry, whose type may be nil. It does not write to what the entry points to.
 func MaskEntry(s *Scrubber, t *engine.Type, e *planner.Entry) {
-	if e.Diff != nil {
-		e.Diff = new(s.maskDiff(*e.Diff))
+	mask := func(d engine.Diff) engine.Diff {
+		d = s.maskDiff(d)
+		if e.Args != cty.NilVal && e.Args.ContainsMarked() {
+			before, after := s.Known(d.Before), s.Known(d.After)
+			if masked := maskReplaced(before, after); masked != before {
+				d.Before, d.After = masked, after
+			}
+		}
+		return d
 	}
-	e.Diffs = changeEach(e.Diffs, s.maskDiff)
+	if e.Diff != nil {
+		e.Diff = new(mask(*e.Diff))
+	}
+	e.Diffs = changeEach(e.Diffs, mask)
 	e.Details = changeEach(e.Details, func(d engine.Detail) engine.Detail {
 		if isOpaque(t) || holdsOutsideText(d.Name) {
 			d.Value = s.outside(d.Value)
