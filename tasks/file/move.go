@@ -50,6 +50,8 @@ type moveState struct {
 	// Inside reports that from is a data directory that is a mount point or a symbolic link, so the
 	// other fields describe the directory member in it.
 	Inside bool `json:"inside,omitempty"`
+	// Linked reports that both paths are hard links to one file. An interrupted rename on NFS leaves that.
+	Linked bool `json:"linked,omitempty"`
 }
 
 // paths returns what is renamed, and its new path.
@@ -92,7 +94,30 @@ func observeMove(ctx context.Context, l engine.Look, a moveArgs) (s moveState, e
 	if s.Parent.IsLink() {
 		s.Parent, err = followPath(ctx, l.Host, path.Dir(to))
 	}
+	if err == nil {
+		s.Linked, err = s.hasBothNames(ctx, l.Host, from, to)
+	}
 	return s, err
+}
+
+// hasBothNames reports whether the file stays at to if from is removed. The same inode does not prove that: a link to
+// the directory, or a file system that ignores case, gives two paths to a single name.
+func (s moveState) hasBothNames(ctx context.Context, r conn.Reader, from, to string) (bool, error) {
+	hasTrueInode := !s.From.Imagined() && !s.To.Imagined() && !s.From.Same(s.Parent)
+	isOneFile := hasTrueInode && s.From.Same(s.To) && !s.From.Mode.IsDir() && !s.To.Mount
+	if !isOneFile {
+		return false, nil
+	}
+	oldParent, err := followPath(ctx, r, path.Dir(from))
+	if err != nil {
+		return false, err
+	}
+	if !oldParent.Same(s.Parent) {
+		return true, nil
+	}
+	entries, err := r.ReadDir(ctx, path.Dir(to))
+	names := []string{path.Base(from), path.Base(to)}
+	return lists.Count(entries, func(i conn.Info) bool { return slices.Contains(names, path.Base(i.Path)) }) == len(names), err
 }
 
 func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveResults) {
@@ -148,7 +173,7 @@ func guardMove(_ string, a moveArgs, s moveState, _ *world.World) (v world.Verdi
 	v.Checks = append(v.Checks, plans.Check("source-is-no-mount", !s.From.Mount,
 		"unmount it, or move its files one by one to a directory on the same file system",
 		"%q is %s", from, mountText(s.From)))
-	v.Checks = append(v.Checks, plans.Check("target-is-free", !s.To.Exists,
+	v.Checks = append(v.Checks, plans.Check("target-is-free", !s.To.Exists || s.Linked,
 		"choose another name, for example one with ${run.id}; a move never overwrites",
 		"%q %s", to, s.To.Describe()))
 	v.Checks = append(v.Checks, plans.Check("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
@@ -187,6 +212,9 @@ func applyMove(ctx context.Context, h engine.Hands, a moveArgs, s moveState) (mo
 			return r, engine.Definite(fmt.Errorf("%q was not moved, because etcd runs with that data; stop %s first", r.From, h.Cluster.Unit))
 		}
 	}
+	if s.Linked {
+		return r, h.Host.Remove(ctx, r.From, false)
+	}
 	return r, h.Host.Rename(ctx, r.From, r.To)
 }
 
@@ -205,6 +233,8 @@ func settleMove(ctx context.Context, l engine.Look, a moveArgs, before moveState
 		return engine.Done, r, nil
 	case from.Same(before.From) && !to.Exists:
 		return engine.NotDone, r, nil
+	case from.Same(before.From) && to.Same(before.From):
+		return engine.Partial, r, nil
 	}
 	return engine.Conflict, r, nil
 }
@@ -213,7 +243,7 @@ func settleMove(ctx context.Context, l engine.Look, a moveArgs, before moveState
 // a rescue, that may be a copy of the old file instead, so the move does not count as done.
 func remainsOfMove(a moveArgs, before, now moveState, wasRescued bool) (moveResults, bool) {
 	mayBeCopiedBack := wasRescued && now.From.Exists
-	return a.results(before), now.To.Same(before.From) && !mayBeCopiedBack
+	return a.results(before), now.To.Same(before.From) && !mayBeCopiedBack && !now.Linked
 }
 
 func verifyMove(ctx context.Context, l engine.Look, _ moveArgs, r moveResults) error {

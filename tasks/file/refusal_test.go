@@ -214,6 +214,29 @@ func TestMoveSettlesByInode(t *testing.T) {
 		t.Fatal(err)
 	}
 	settle("the very file at the new path", engine.Done)
+	if err := os.Link(dir+"/b", dir+"/a"); err != nil {
+		t.Fatal(err)
+	}
+	settle("the file at both paths", engine.Partial)
+}
+
+// TestMoveWithBothNames begins with what a kill leaves on a file system without RENAME_NOREPLACE.
+func TestMoveWithBothNames(t *testing.T) {
+	for _, to := range []string{"/old/b", "/a"} {
+		dir := t.TempDir()
+		from := dir + "/old/a"
+		write(t, from, "mine", 0o600)
+		if err := errors.Join(os.Link(from, dir+to), os.Symlink("old", dir+"/alias")); err != nil {
+			t.Fatal(err)
+		}
+		if got := refusal(t, file.Move(), engine.Cluster{}, arguments{"from": str(from), "to": str(dir + "/alias/a")}); got != "target-is-free" {
+			t.Errorf("two paths to one name: got %q, want target-is-free", got)
+		}
+		enginetest.Run(t, file.Move(), enginetest.Case{
+			Host: here(t), Args: arguments{"from": str(from), "to": str(dir + to)},
+			Fingerprint: func(t testing.TB) string { return enginetest.Tree(t, dir) },
+		})
+	}
 }
 
 // TestRemoveSettlesHalfDone expects that a removal that was interrupted is gone
