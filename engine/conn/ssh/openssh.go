@@ -35,7 +35,8 @@ type openSSH struct {
 
 	connectToken chan struct{} // holds one token: the right to connect
 	mu           sync.Mutex
-	dir          string    // private; empty before the first connection
+	dir          string // private; empty before the first connection
+	removeDir    func() error
 	master       *exec.Cmd // nil if there is none
 	masterEnded  chan struct{}
 	masterLog    *lockedBuffer   // the end of the master's stderr
@@ -88,11 +89,12 @@ func (o *openSSH) ensureMaster(ctx context.Context) error {
 		}
 	}
 	if o.dir == "" {
-		dir, err := os.MkdirTemp("", "etcdplay-ssh-")
+		dir, remove, err := makePrivateDir()
 		if err != nil {
 			return err
 		}
 		o.dir = dir
+		o.removeDir = remove
 	}
 	if err := os.WriteFile(filepath.Join(o.dir, "config"), []byte(o.clientConfig()), 0o600); err != nil {
 		return err
@@ -298,7 +300,7 @@ func (o *openSSH) close() error {
 	if o.dir == "" {
 		return nil
 	}
-	return os.RemoveAll(o.dir)
+	return o.removeDir()
 }
 
 // lockedBuffer keeps the last 16 KiB or less of what is written to it.
