@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -22,13 +21,17 @@ const (
 	// acceptanceLasts is how long after an acceptance a host may get the password for several shells at once.
 	// Later, one shell goes first again, because the password may have been changed.
 	acceptanceLasts = 2 * time.Second
+	// turnLasts is how long the other hosts wait for an answer before they count it as a refusal. PAM delays a
+	// refusal by up to 3 s, and a host that has fallen silent must not keep all others from being read.
+	turnLasts = 5 * time.Second
 	// turnInterval is how often a host that waits for its turn looks at the answers.
 	turnInterval = 10 * time.Millisecond
 )
 
 // SudoAnswers remembers how hosts have answered sudo passwords, so that a mistyped password does not lock an account.
 // Until a host has accepted a password, only one host at a time gets it. A host that has refused a password does not
-// get it again, and after two refusals without an acceptance, no host does.
+// get it again, and after two refusals without an acceptance, no host does. An overdue answer counts as a refusal
+// until it arrives.
 //
 // The zero value is ready to use, by many goroutines. It holds only salted checksums of the passwords.
 type SudoAnswers struct {
@@ -48,6 +51,7 @@ type passwordHistory struct {
 type loginHistory struct {
 	Host       string    // its name, for messages
 	Process    int       // that has the turn; zero if none has
+	TurnBegan  time.Time // of the latest turn
 	IsFailure  bool      // the password was sent, and the host has called it wrong or has not answered
 	Refusal    string    // sudo's reason; empty if it has not refused
 	AcceptedAt time.Time // zero if it never was
@@ -95,7 +99,17 @@ func (p *passwordHistory) mustWait(l *loginHistory) bool {
 	if p.IsAccepted {
 		return l.isPending() && time.Since(l.AcceptedAt) > acceptanceLasts
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(p.Logins)), (*loginHistory).isPending)
+	possibleFailures := 0
+	for _, other := range p.Logins {
+		isAwaited := other == l || time.Since(other.TurnBegan) < turnLasts
+		if other.isPending() && isAwaited {
+			return true
+		}
+		if other.isPending() || other.IsFailure {
+			possibleFailures++
+		}
+	}
+	return possibleFailures >= mostRefusals
 }
 
 // passwordTrial is one use of a password on one host.
@@ -146,6 +160,7 @@ func (t passwordTrial) awaitTurn(ctx context.Context) error {
 			hasTurn = withheld == nil && !p.mustWait(l)
 			if hasTurn {
 				l.Process = os.Getpid()
+				l.TurnBegan = time.Now()
 			}
 		})
 		if err != nil {

@@ -27,7 +27,7 @@ const headerSize = 32
 func makeHeader(salt string) []byte { return []byte(secret.Salted(salt, answersVariable)) }
 
 // ShareWith makes the etcdplay that cmd will start use the same answers. It adds to the command's Env and ExtraFiles.
-// dir is a directory in which it can create a temporary file.
+// dir is a directory for a temporary file, on a system that cannot keep one in memory.
 func (a *SudoAnswers) ShareWith(cmd *exec.Cmd, dir string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -47,23 +47,35 @@ func (a *SudoAnswers) createFile(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(dir, ".sudo-answers-")
+	file, err := createUnnamed(dir)
 	if err != nil {
 		return err
 	}
-	err = os.Remove(file.Name())
-	if err == nil {
-		_, err = file.Write(append(makeHeader(a.salt), text...))
-	}
-	if err != nil {
+	if _, err := file.Write(append(makeHeader(a.salt), text...)); err != nil {
 		file.Close()
 		return err
 	}
 	a.file = file
 	return nil
+}
+
+// createUnnamed prefers memory to dir, whose disk may be full, or on NFS.
+func createUnnamed(dir string) (*os.File, error) {
+	if file, err := createInMemory("sudo-answers"); err == nil {
+		return file, nil
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	file, err := os.CreateTemp(dir, ".sudo-answers-")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(file.Name()); err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
 }
 
 // InheritSudoAnswers returns the answers that the parent process has shared, or else empty ones. env is the

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -168,6 +169,34 @@ func TestPasswordUnanswered(t *testing.T) {
 	s.connect("right", 1)
 	if err := open(t, c).Connect(t.Context()); err != nil {
 		t.Errorf("after another host has accepted the password: %v", err)
+	}
+}
+
+func TestPasswordBesideSilentHost(t *testing.T) {
+	for password, want := range map[string]int{"right": 3, "typo": 2} {
+		t.Run(password, func(t *testing.T) {
+			s := newSudoSite(t, "right", "right", "right")
+			s.interrupt(func() {
+				s.connect(password, 1)
+				limit := map[string]time.Duration{"right": time.Minute, "typo": 2 * time.Second}[password]
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				defer cancel()
+				_ = open(t, withPassword(s.servers[2].config(), s.answers, password)).Connect(ctx) // the prompts show the result
+			})
+			s.connect(password, 0)
+			if got := strings.Count(readFile(t, s.log), "("); got != want {
+				t.Errorf("got %d prompts, want %d", got, want)
+			}
+		})
+	}
+}
+
+func TestPasswordSharedWithoutDisk(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs memfd_create")
+	}
+	if err := new(ssh.SudoAnswers).ShareWith(exec.Command("true"), "/dev/null/state"); err != nil {
+		t.Error(err)
 	}
 }
 
