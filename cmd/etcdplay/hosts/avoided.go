@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // ListAvoided returns the refusal of each host that the pool does not use because of AvoidsRefused, by host name.
@@ -43,7 +44,9 @@ func (p *Pool) admitDetour(host string, detour net.Conn) (net.Conn, error) {
 	p.mu.Lock()
 	if c := p.connections[host]; c != nil && p.AvoidsRefused {
 		refusal = c.refusal
-		c.detours = append(c.detours, detour)
+		tracked := &detourConn{Conn: detour, pool: p, owner: c}
+		c.detours = append(c.detours, tracked)
+		detour = tracked
 	}
 	p.mu.Unlock()
 	if refusal != nil {
@@ -51,4 +54,18 @@ func (p *Pool) admitDetour(host string, detour net.Conn) (net.Conn, error) {
 		return nil, refusal
 	}
 	return detour, nil
+}
+
+// detourConn is among the detours of its owner until it is closed. A recorder keeps its pool for months.
+type detourConn struct {
+	net.Conn
+	pool  *Pool
+	owner *connection
+}
+
+func (d *detourConn) Close() error {
+	d.pool.mu.Lock()
+	d.owner.detours = lists.Without(d.owner.detours, d)
+	d.pool.mu.Unlock()
+	return d.Conn.Close()
 }

@@ -31,6 +31,15 @@ func TestAvoidsRefused(t *testing.T) {
 	if _, err := p.admitDetour("changed", early); err != nil {
 		t.Fatal(err)
 	}
+	pipe, _ := net.Pipe()
+	brief, err := p.admitDetour("changed", pipe)
+	if err != nil {
+		t.Fatal(err)
+	}
+	brief.Close()
+	if got := len(p.connections["changed"].detours); got != 1 {
+		t.Errorf("got %d detours, want only the open one", got)
+	}
 
 	var refused *ssh.HostKeyError
 	if _, err := p.Host(t.Context(), changed.spec); !errors.As(err, &refused) {

@@ -95,10 +95,10 @@ func isPortRefused(err error) bool {
 
 // dialOrRelay tries the detours, and also the relay once they have failed or are slow. If the relay has tried the address,
 // its result counts. Otherwise err wraps conn.ErrNoForwarding, and detourErr is the result of the detours.
-func dialOrRelay(ctx context.Context, addr string, detours []dialer, relay dialer) (c net.Conn, detourErr, err error) {
+func dialOrRelay(ctx context.Context, addr string, detours []dialer, patience time.Duration, relay dialer) (c net.Conn, detourErr, err error) {
 	limited, endDetours := context.WithTimeout(ctx, detourLimit)
 	defer endDetours()
-	headStart, endHeadStart := context.WithTimeout(ctx, secondWayAfter)
+	headStart, endHeadStart := context.WithTimeout(ctx, patience)
 	defer endHeadStart()
 	var detourFailure, relayFailure error // they are read only after both routes have failed
 	byDetours := func(context.Context, string) (c net.Conn, _ error) {
@@ -124,7 +124,7 @@ func dialOrRelay(ctx context.Context, addr string, detours []dialer, relay diale
 
 // dialFromOthers connects without the sshd of avoid, after the sshd of other has prohibited the forwarding.
 func (p *Pool) dialFromOthers(ctx context.Context, avoid engine.HostSpec, other conn.Host, addr string) (net.Conn, error) {
-	c, detourErr, err := dialOrRelay(ctx, addr, p.listDetours(avoid), withRelay(other, p.dialByRelay).Dial)
+	c, detourErr, err := dialOrRelay(ctx, addr, p.listDetours(avoid), secondWayAfter, withRelay(other, p.dialByRelay).Dial)
 	if errors.As(err, new(*noRelayError)) && isPortRefused(detourErr) {
 		return nil, detourErr
 	}
@@ -160,7 +160,16 @@ func (p *Pool) dialAround(ctx context.Context, own engine.HostSpec, onlyThere bo
 	if !onlyThere {
 		detours = p.listDetours(own)
 	}
-	c, detourErr, err := dialOrRelay(ctx, addr, detours, relay)
+	headStart := secondWayAfter
+	if !onlyThere && p.sharesRelay() {
+		relay = func(ctx context.Context, addr string) (net.Conn, error) {
+			return p.dialSharedOrOwnRelay(ctx, own, addr)
+		}
+	}
+	if p.hasSharedRelay() {
+		headStart = 0
+	}
+	c, detourErr, err := dialOrRelay(ctx, addr, detours, headStart, relay)
 	if !errors.As(err, new(*noRelayError)) {
 		return c, err
 	}

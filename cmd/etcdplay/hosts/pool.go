@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"sync"
 	"time"
 
@@ -59,6 +58,7 @@ type Pool struct {
 	mu             sync.Mutex
 	connections    map[string]*connection // by host name
 	relays         map[string]*relayStart // the latest, by host name
+	sharedRelay    *relayStart            // nil before it is needed
 	takenOver      []runs.Contact         // hosts taken over since the last call of Contacts
 	reportedKeys   int                    // how many host keys Contacts has returned
 	changesAllowed bool
@@ -80,8 +80,8 @@ type connection struct {
 	attempt   *attempt  // to connect, while one is running
 
 	// These belong to Pool.mu too, and are only set with AvoidsRefused.
-	refusal error      // of the host key
-	detours []net.Conn // to its member, by other routes
+	refusal error         // of the host key
+	detours []*detourConn // the open connections to its member by other routes
 }
 
 // New returns the pool for the hosts of an inventory, and connects to none of them.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -27,6 +28,8 @@ type relayStart struct {
 	relay   *ssh.Relay
 	err     error
 	expires time.Time // of err
+
+	noted sync.Once // when a dial first depends on this start, readings are told to wait for it
 }
 
 func (s *relayStart) isDone() bool {
@@ -38,6 +41,9 @@ func (s *relayStart) isDone() bool {
 	}
 }
 
+// hasSucceeded is false for a nil start.
+func (s *relayStart) hasSucceeded() bool { return s != nil && s.isDone() && s.err == nil }
+
 // lateRelayError says that the start of a relay has taken some of the time that a dial lacked. It says nothing about
 // the address.
 type lateRelayError struct {
@@ -46,7 +52,7 @@ type lateRelayError struct {
 }
 
 func (e *lateRelayError) Error() string {
-	return "the sshd of " + e.host + " prohibits forwarding, and etcdplay's relay there has not started in time"
+	return "the sshd of " + e.host + " prohibits forwarding, and etcdplay's relay has not started in time"
 }
 
 func (e *lateRelayError) Unwrap() error { return conn.ErrNoForwarding }
@@ -67,12 +73,13 @@ type noRelayError struct{ why string }
 func (e *noRelayError) Error() string { return e.why }
 func (e *noRelayError) Unwrap() error { return conn.ErrNoForwarding }
 
+var errNotEtcd = &noRelayError{"etcdplay relays only connections to the cluster's etcd"}
+
 // hasRelay reports whether a relay has been started on the host, and is not known to have ended.
 func (p *Pool) hasRelay(host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := p.relays[host]
-	return s != nil && s.isDone() && s.err == nil
+	return p.relays[host].hasSucceeded()
 }
 
 // startRelay returns the current start of the host's relay, or begins one. ended is one whose relay has ended, or nil.
@@ -87,7 +94,6 @@ func (p *Pool) startRelay(host *ssh.Host, ended *relayStart) *relayStart {
 	}
 	s := &relayStart{done: make(chan struct{})}
 	p.relays[host.Name()] = s
-	p.routes.NoteRelayStart(s.done)
 	go s.run(p.life, host)
 	return s
 }
@@ -114,7 +120,7 @@ func (s *relayStart) run(life context.Context, host *ssh.Host) {
 // conn.ErrNoForwarding means that the address was not tried.
 func (p *Pool) dialByRelay(ctx context.Context, host *ssh.Host, addr string) (net.Conn, error) {
 	if !p.routes.MayRelay(ctx, etcdunit.WithRunners(host), addr) {
-		return nil, &noRelayError{"etcdplay relays only connections to the cluster's etcd"}
+		return nil, errNotEtcd
 	}
 	return p.dialAdmitted(ctx, host, addr)
 }
@@ -124,6 +130,7 @@ func (p *Pool) dialAdmitted(ctx context.Context, host *ssh.Host, addr string) (n
 	var ended *relayStart
 	for {
 		s := p.startRelay(host, ended)
+		s.noted.Do(func() { p.routes.NoteRelayStart(s.done) })
 		late := &lateRelayError{host.Name(), s}
 		mustWait := !s.isDone()
 		if mustWait && !late.AwaitRelay(ctx) {
@@ -143,13 +150,21 @@ func (p *Pool) dialAdmitted(ctx context.Context, host *ssh.Host, addr string) (n
 	}
 }
 
-// dialOwnRelay is dialThroughOwner by the host's relay.
-func (p *Pool) dialOwnRelay(ctx context.Context, own engine.HostSpec, addr string) (net.Conn, error) {
-	_, opened, err := p.openedConnection(ctx, own)
+// openProhibiting returns a host that has prohibited a forwarding, which only an sshd does.
+func (p *Pool) openProhibiting(ctx context.Context, spec engine.HostSpec) (*ssh.Host, error) {
+	_, opened, err := p.openedConnection(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	host := opened.(*ssh.Host) // only an sshd prohibits forwarding
+	return opened.(*ssh.Host), nil
+}
+
+// dialOwnRelay is dialThroughOwner by the host's relay.
+func (p *Pool) dialOwnRelay(ctx context.Context, own engine.HostSpec, addr string) (net.Conn, error) {
+	host, err := p.openProhibiting(ctx, own)
+	if err != nil {
+		return nil, err
+	}
 	c, err := p.dialByRelay(ctx, host, addr)
 	if err == nil || ctx.Err() != nil || errors.Is(err, conn.ErrNoForwarding) {
 		return c, err

@@ -3,12 +3,14 @@ package hosts
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
@@ -100,4 +102,56 @@ func TestMissingRelayIsNotAnAnswer(t *testing.T) {
 	if !ok || noRoute.IsClosed || !strings.Contains(err.Error(), "cannot start its relay") {
 		t.Errorf("after a failed start: got %v, want a hidden member and the cause", err)
 	}
+}
+
+// newSharingPool has three hosts without forwarding. The third member serves only on loopback. dial skips the direct
+// route, which is always open on this machine.
+func newSharingPool(t *testing.T) (p *Pool, dial func(member int)) {
+	var servers []*server
+	var addresses []string
+	for i, listener := range []string{"127.0.0.2", "127.0.0.3", "127.0.0.1"} {
+		s := startServer(t, fmt.Sprint("host", i), fmt.Sprint("127.0.0.", i+2))
+		s.prohibits.Store(true)
+		s.keepsUser.Store(true)
+		addresses = append(addresses, strings.Replace(startMember(t, listener), listener, s.spec.Address, 1))
+		s.spec.Member.ClientURLs = []string{"http://" + addresses[i]}
+		servers = append(servers, s)
+	}
+	p = newPool(t, servers...)
+	return p, func(member int) {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c, err := p.dialSharedOrOwnRelay(ctx, servers[member].spec, addresses[member])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if got, err := io.ReadAll(c); string(got) != greeting {
+			t.Errorf("member %d: got %q, %v; want %q", member, got, err, greeting)
+		}
+	}
+}
+
+func TestOneRelayForAllMembers(t *testing.T) {
+	p, dial := newSharingPool(t)
+	for member, want := range []int{1, 1, 2} {
+		dial(member)
+		if len(p.relays) != want {
+			t.Errorf("after member %d: got %d relays, want %d", member, len(p.relays), want)
+		}
+	}
+	p.sharedRelay.relay.Close()
+	dial(1)
+	dial(0)
+}
+
+func TestSharedRelayAvoidsHungHost(t *testing.T) {
+	t.Parallel()
+	p, dial := newSharingPool(t)
+	hung := &relayStart{done: make(chan struct{})}
+	defer close(hung.done)
+	p.relays["host0"] = hung
+	dialMember(t, p, strings.TrimPrefix(p.specs[1].Member.ClientURLs[0], "http://"))
+	dial(0)
 }
