@@ -21,10 +21,11 @@ const (
 	commands   = "engine/advice"     // and this one
 	machines   = "engine/locality"   // and this one
 	reader     = "engine/input"      // and this one
+	logins     = "engine/sshrules"   // and this one
 	versions   = "engine/releases"   // and this one
 )
 
-var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader, versions}
+var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader, logins, versions}
 
 // layer says what the packages below one path may import: of this module, and of
 // others. A package belongs to the first layer whose path fits.
@@ -41,6 +42,7 @@ var layers = []layer{
 	{path: wording},
 	{path: slicing},
 	{path: ages},
+	{path: logins},
 	{path: secrets},
 	{path: commands},
 	{path: machines, ours: []string{"engine", "engine/world"}},

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"io"
 	"net"
 	"net/url"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/sshrules"
 )
 
 // Caller makes handshakes with members. It accepts any certificate, so that it can be judged, and sends nothing secret.
@@ -39,12 +39,11 @@ const handshakeTimeout = 5 * time.Second
 
 // Shake makes a handshake at each URL, side by side.
 func (c Caller) Shake(ctx context.Context, urls ...string) []Answer {
-	return lists.MapParallel(urls, func(u string) Answer {
-		a := c.shake(ctx, u)
-		var starting interface{ AwaitRelay(context.Context) bool } // on a host without forwarding
-		if errors.As(a.Err, &starting) && starting.AwaitRelay(ctx) {
-			return c.shake(ctx, u)
-		}
+	return lists.MapParallel(urls, func(u string) (a Answer) {
+		sshrules.RepeatAfterRelayStart(ctx, func() error {
+			a = c.shake(ctx, u)
+			return a.Err
+		})
 		return a
 	})
 }

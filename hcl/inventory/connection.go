@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/sshrules"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -151,10 +152,7 @@ func checkUser(s string) string {
 	return quoted(s) + " is not a valid user or group name."
 }
 
-// loginName matches an SSH user, who may belong to a domain: admin@corp.example, CORP\admin or CORP+admin.
-const loginName = `\w[\w.@+-]*(\\\w[\w.@+-]*)?`
-
-var loginForm = lazyregexp.New(`^` + loginName + `$`)
+var loginForm = lazyregexp.New(`^` + sshrules.UserPattern + `$`)
 
 func checkLogin(s string) string {
 	if loginForm.MatchString(s) {
@@ -163,7 +161,7 @@ func checkLogin(s string) string {
 	return checkUser(s)
 }
 
-var jumpForm = lazyregexp.New(`^(` + loginName + `@)?[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*$`)
+var jumpForm = lazyregexp.New(`^(` + sshrules.UserPattern + `@)?[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*$`)
 
 // checkJump accepts the syntax of ProxyJump in OpenSSH: [user@]host[:port],
 // separated by commas.

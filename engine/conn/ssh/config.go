@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/sshrules"
 )
 
 // Config says how to connect to one host. Only Address is required. A zero field
@@ -60,7 +61,7 @@ type Config struct {
 }
 
 var (
-	userPattern = lazyregexp.New(`^\w[\w.@+-]*(\\\w[\w.@+-]*)?$`)
+	userPattern = lazyregexp.New(`^` + sshrules.UserPattern + `$`)
 	hostPattern = lazyregexp.New(`^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?$`)
 )
 

@@ -12,6 +12,7 @@ import (
 type lateRelay struct{ error }
 
 func (lateRelay) AwaitRelay(context.Context) bool { return true }
+func (l lateRelay) Unwrap() error                 { return l.error }
 
 func TestWithin(t *testing.T) {
 	for _, c := range []struct {
@@ -21,6 +22,7 @@ func TestWithin(t *testing.T) {
 		{[]error{syscall.ETIMEDOUT}, true},
 		{[]error{conn.ErrNoForwarding}, false},
 		{[]error{lateRelay{conn.ErrNoForwarding}, nil}, false},
+		{[]error{lateRelay{conn.ErrNoForwarding}, lateRelay{conn.ErrNoForwarding}, lateRelay{conn.ErrNoForwarding}}, false},
 	} {
 		dials := 0
 		_, isSilent, _ := Within(t.Context(), 0, func(context.Context, string) (net.Conn, error) {
