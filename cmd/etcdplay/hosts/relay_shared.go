@@ -3,7 +3,6 @@ package hosts
 import (
 	"context"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -33,42 +32,36 @@ func (p *Pool) startSharedRelay(host *ssh.Host) *relayStart {
 	return p.sharedRelay
 }
 
-// chooseSharedRelay gives shared the result of the start that ends first.
-func (p *Pool) chooseSharedRelay(shared *relayStart, candidate *ssh.Host) {
+// chooseSharedRelay gives shared the result of the start that ends first. It tries at most two hosts, because the delay
+// may also be that of a slow link.
+func (p *Pool) chooseSharedRelay(shared *relayStart, host *ssh.Host) {
 	defer close(shared.done)
-	first := make(chan *relayStart)
-	var tried []*ssh.Host
-	for {
-		if candidate != nil {
-			tried = append(tried, candidate)
-			s := p.startRelay(candidate, nil)
-			go func() {
-				<-s.done
-				select {
-				case first <- s:
-				case <-shared.done:
-				}
-			}()
-		}
-		select {
-		case s := <-first:
-			shared.relay = s.relay
-			shared.err = s.err
-			return
-		case <-time.After(nextCandidateAfter):
-			candidate = p.findCandidate(tried)
+	chosen := p.startRelay(host, nil)
+	second := chosen
+	select {
+	case <-chosen.done:
+	case <-time.After(nextCandidateAfter):
+		if other := p.findCandidate(host); other != nil {
+			second = p.startRelay(other, nil)
 		}
 	}
+	select {
+	case <-chosen.done:
+	case <-second.done:
+		chosen = second
+	}
+	shared.relay = chosen.relay
+	shared.err = chosen.err
 }
 
 // findCandidate returns another host that has prohibited a forwarding, or nil.
-func (p *Pool) findCandidate(tried []*ssh.Host) *ssh.Host {
+func (p *Pool) findCandidate(tried *ssh.Host) *ssh.Host {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for name, c := range p.connections {
 		host, isSSH := c.host.(*ssh.Host)
 		_, prohibits := p.prohibiting.Load(name)
-		if isSSH && prohibits && !slices.Contains(tried, host) {
+		if isSSH && prohibits && host != tried {
 			return host
 		}
 	}
