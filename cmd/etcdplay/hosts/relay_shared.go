@@ -13,8 +13,8 @@ import (
 // Sending the binary takes most of the time of a short command, so one host's relay is tried for all members first.
 
 // nextCandidateAfter is how long the start of the shared relay may take before another host is tried too. The disk of
-// the first host may hang.
-const nextCandidateAfter = 10 * time.Second
+// the first host may hang. This is enough for a slow link, and leaves a check the time for a second start.
+const nextCandidateAfter = 25 * time.Second
 
 // sharesRelay is true for commands that only read or back up. In a job that changes the cluster, the loss of one host
 // must not cut the connections to all members.
