@@ -48,7 +48,9 @@ func (s *loader) loadPlaybook(path string, src []byte, stack []string) (*Playboo
 		}
 		if !best.found.HasErrors() {
 			s.sources[Shipped+"/"+pinFile(path)] = []byte(release)
-			return best.playbook, append(best.found, current.warnOfRelease(release))
+			warning := current.warnOfRelease(release)
+			best.playbook.planWarnings = append(best.playbook.planWarnings, warning)
+			return best.playbook, append(best.found, warning)
 		}
 	}
 	return best.playbook, best.found

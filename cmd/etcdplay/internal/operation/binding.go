@@ -229,12 +229,28 @@ func (b *Binding) choosePlaybook(src *Source) (err error) {
 	}
 	named := src.Playbook
 	if src.Playbook, err = b.site.ChoosePlaybook(named, b.Bound); err == nil && src.Playbook != named {
-		b.playbook, _, err = b.site.LoadPlaybook(src.Playbook)
+		err = b.loadOwnPlaybook(src, named)
 	}
 	if err == nil {
 		b.site.WarnOfShippedCalls(b.playbook, b.Bound)
 	}
 	return err
+}
+
+// loadOwnPlaybook replaces the shipped playbook of this name with the site's file. A copy from an earlier release may lack a
+// variable that check advises. Only the operator can then decide to do without the site's steps.
+func (b *Binding) loadOwnPlaybook(src *Source, name string) (err error) {
+	shipped := b.playbook
+	if b.playbook, _, err = b.site.LoadPlaybook(src.Playbook); err != nil {
+		return err
+	}
+	for _, v := range site.ListMissingVariables(b.playbook, shipped) {
+		if findValue(src.Vars, v.Name) >= 0 {
+			remedy := "To use the shipped playbook without your changes, run " + site.ShippedDir + name + " with the same variables."
+			return exit.Usagef(remedy, "The inventory names %s for %s, but only the shipped playbook has the variable %q.", src.Playbook, name, v.Name)
+		}
+	}
+	return nil
 }
 
 // readInventory reads the inventory at path. With asBegun it is the past run's copy, and the files

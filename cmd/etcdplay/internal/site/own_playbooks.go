@@ -71,6 +71,7 @@ func (s *Site) FindOwnPlaybook(ref string, t Target) string {
 }
 
 // CheckOwnPlaybooks fails if a file that the inventory has for a name cannot be run with the variables of that name.
+// It warns of missing optional variables, as in a copy from an earlier release.
 func (s *Site) CheckOwnPlaybooks(inv *inventory.Inventory) error {
 	s.warnOfUnknownNames(inv)
 	for _, name := range ListShippedNames() {
@@ -89,14 +90,26 @@ func (s *Site) CheckOwnPlaybooks(inv *inventory.Inventory) error {
 		if err != nil {
 			return err
 		}
-		for _, v := range shipped.Variables() {
-			if v.Default == cty.NilVal && !slices.ContainsFunc(pb.Variables(), func(o hcl.Variable) bool { return o.Name == v.Name }) {
+		var optional []string
+		for _, v := range ListMissingVariables(pb, shipped) {
+			if v.Default == cty.NilVal {
 				return exit.Usagef("Make the file extend "+name+", or declare the variable.", "%s names %s for %s, but that file has no variable %q, which check and repair pass to it.",
 					describeLine(own.Range), own.Path, name, v.Name)
 			}
+			optional = append(optional, v.Name)
+		}
+		if len(optional) > 0 {
+			s.warn("Your playbook lacks variables", "%s names %s for %s, but that file lacks these variables of the shipped playbook: %s. "+
+				"A repair that needs one of them is refused. Make the file extend %[3]s, or copy the playbook again.",
+				describeLine(own.Range), own.Path, name, strings.Join(optional, ", "))
 		}
 	}
 	return nil
+}
+
+// ListMissingVariables returns the variables of a shipped playbook that the site's replacement does not declare.
+func ListMissingVariables(own, shipped *hcl.Playbook) []hcl.Variable {
+	return lists.Filter(shipped.Variables(), func(v hcl.Variable) bool { return own.Variable(v.Name) == nil })
 }
 
 // isOtherPlaybook reports whether text is a playbook, and not the shipped one. It may be a file of values.
