@@ -326,7 +326,7 @@ func (a execArgs) withOutput(err error, res conn.Result) error {
 // this is unknown, and the operator has to check.
 func settleExec(ctx context.Context, l engine.Look, a execArgs, before execState) (engine.Settlement, execResults, error) {
 	if !a.hasProof() {
-		return "", execResults{}, fmt.Errorf("%w whether %s took effect, since the task has no creates or unless", engine.ErrBlind, a.commandLine())
+		return "", execResults{}, fmt.Errorf("%w for `%s`, since the task has no creates or unless", engine.ErrBlind, a.commandLine())
 	}
 	if !before.Checked {
 		a.Unless = nil
