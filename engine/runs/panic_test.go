@@ -90,6 +90,9 @@ func TestPanicInEachCall(t *testing.T) {
 			wantCode(t, b.resume(p), ExitOK)
 			want(t, "effects after a panic in "+panicked(), b.effects("a", "b", "last"), "a=1 b=1 last=1")
 		}
+		if width > 1 {
+			continue // parallel rounds make their calls in no fixed order, so the count may skip a function
+		}
 		for _, function := range strings.Fields("Check Observe Plan Loses Guard Apply Verify Advance") {
 			if !slices.Contains(seen, function) {
 				t.Errorf("%s has not panicked in a run", function)
@@ -135,4 +138,31 @@ func TestPanicBesideThePlan(t *testing.T) {
 	if place := plan.Failed[0].Notes[0]; !strings.Contains(place, "panic_test.go:") {
 		t.Errorf("got the place %q, want this file", place)
 	}
+}
+
+// In an unknown loop, only the outline calls Plan without a state, so the run can still succeed.
+func TestPanicInOutline(t *testing.T) {
+	b := newBench(t)
+	own := task(b.site.addType(func(s *engine.Spec[addArgs, addState, addResults]) {
+		plan := s.Plan
+		s.Plan = func(p engine.Planning, a addArgs, state addState) (engine.Planned, addResults) {
+			if !p.Observed {
+				panic("boom")
+			}
+			return plan(p, a, state)
+		}
+	}), "own", map[string]engine.Expr{"key": str("one"), "value": str("v")})
+	own.OnEach = lit(cty.DynamicVal)
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{own}})
+	plan, err := MakePlan(t.Context(), p, b.env)
+	if err != nil || len(plan.Failed) > 0 {
+		t.Fatalf("got %v and the plan %v, want only a warning", err, plan)
+	}
+	wantPanicReport(t, "Plan", []engine.Diagnostic(plan.Notes))
+	if lowest := plan.Entries[len(plan.Entries)-1].Outline.Lowest; lowest == nil || lowest.Known {
+		t.Errorf("got the budget %v, want an unknown one", lowest)
+	}
+	b.env.Approved, own.OnEach = plan, hosts("a")
+	wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitOK)
+	want(t, "effects", b.effects("one"), "one=1")
 }

@@ -42,7 +42,8 @@ func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 		if !willChange(e) && !isOutlinedCall(*e) {
 			continue
 		}
-		if changes++; e.Own {
+		changes++
+		if e.Own && !isOutlinedCall(*e) {
 			continue
 		}
 		for _, a := range listActions(e) {
@@ -160,6 +161,9 @@ func describeSteps(steps []step) string {
 			}
 			last = i
 		}
+	}
+	for last+1 < len(steps) && steps[last+1].budget.LacksQuorum() { // fewer missing votes do not end an outage
+		last++
 	}
 	text := describeFailures(lowest)
 	end := steps[len(steps)-1].budget.Tolerance()

@@ -250,6 +250,11 @@ func TestLowestTolerance(t *testing.T) {
 			change("stop", budgetOf(3, 3, 0), budgetOf(3, 2, 0)), change("start", budgetOf(3, 2, 0), budgetOf(3, 3, 0)),
 		}, "no failure while 2 of 3 members serve, 1 failure at the end"},
 		{budgetOf(3, 1, 0), []runs.Entry{change("start", budgetOf(3, 1, 0), budgetOf(3, 3, 0))}, "nothing (quorum lost) until 3 of 3 members serve, 1 failure at the end"},
+		{
+			budgetOf(3, 0, 0),
+			[]runs.Entry{change("swap", budgetOf(3, 0, 0), budgetOf(1, 0, 0)), change("start", budgetOf(1, 0, 0), budgetOf(1, 1, 0))},
+			"nothing (quorum lost) until 1 of 1 member serves, no failure at the end",
+		},
 		{unknown, []runs.Entry{change("start", unknown, budgetOf(3, 3, 0))}, "1 failure at the end"},
 		{unknown, []runs.Entry{change("file", nil, nil)}, "unknown: the cluster does not answer"},
 	} {

@@ -27,6 +27,8 @@ type forecast struct {
 	world    *world.World
 	outlines map[*Entry]*Outline
 	corrects map[*Entry]bool // the entries with an effect on the members that the plan does not state
+	reads    map[*Entry]bool // the unknown loops with a command that only reads
+	panics   engine.Diagnostics
 
 	winner, stride int // the next election's winner among the candidates, and how far that moves each time
 	mostCandidates int // of any election
@@ -47,7 +49,7 @@ type forecastWalk struct {
 func (m *planner) makeForecast(entries map[string]*Entry, winner, stride int) *forecast {
 	f := &forecast{
 		identity: m.env.Identity, entries: entries, world: (&world.World{Cluster: m.plan.Cluster}).Clone(),
-		outlines: map[*Entry]*Outline{}, corrects: map[*Entry]bool{}, winner: winner, stride: stride,
+		outlines: map[*Entry]*Outline{}, corrects: map[*Entry]bool{}, reads: map[*Entry]bool{}, winner: winner, stride: stride,
 	}
 	if m.resumed != nil {
 		f.loops = m.resumed.past.Loops
@@ -161,7 +163,7 @@ func (w forecastWalk) followLoop(t *engine.Task, s *engine.Scope) cty.Value {
 	return evaluate.LoopResults(t, slices.Collect(maps.Keys(results)), results)
 }
 
-func (w forecastWalk) followRound(t *engine.Task, r evaluate.Round) cty.Value {
+func (w forecastWalk) followRound(t *engine.Task, r evaluate.Round) (results cty.Value) {
 	planned := w.entries[r.Address]
 	if planned != nil && planned.Recorded {
 		return resultsOf(t, planned)
@@ -175,21 +177,29 @@ func (w forecastWalk) followRound(t *engine.Task, r evaluate.Round) cty.Value {
 		w.perhaps = true
 		defer w.forgetDifferences(w.world.Clone())
 	}
-	args := bindOrUnknown(t, s)
 	e := &Entry{
-		Kind: TaskEntry, Address: r.Address, Name: "task." + t.Name, Type: t.Type.Name, Definition: t.Type, Effect: t.Type.EffectOf(args),
-		Adapts: t.Type.Adapts, Host: host, Place: w.place, Perhaps: w.perhaps, Needed: true, Args: args,
+		Kind: TaskEntry, Address: r.Address, Name: "task." + t.Name, Type: t.Type.Name, Definition: t.Type, Effect: t.Type.Effect,
+		Adapts: t.Type.Adapts, Host: host, Place: w.place, Perhaps: w.perhaps, Needed: true, Args: cty.EmptyObjectVal,
 	}
-	results := resultsOf(t, planned)
+	// A site's type may not expect to be asked without the state of its host, and can still work in the run.
+	defer evaluate.OnPanic(t, evaluate.WithoutKeys(r.Address), func(d engine.Diagnostic) {
+		w.panics = append(w.panics, d)
+		results = w.assumeAnyChange(t, e, e.Name)
+	})
+	args := bindOrUnknown(t, s)
+	e.Args, e.Effect = args, t.Type.EffectOf(args)
+	results = resultsOf(t, planned)
 	switch {
 	case t.Call != nil:
 		results = w.followCall(t, e, s)
 	case e.mayChange():
 		results = w.followChange(t, e, hostKnown)
+	case evaluate.RunsCommand(t.Type):
+		w.reads[w.loop] = true
 	case e.Effect == engine.Read && t.Type.Where == engine.Controller:
 		results = w.followRead(t, e)
 	}
-	if !isCertain {
+	if !isCertain || evaluate.MayIgnoreErrors(t, args) {
 		return evaluate.UnknownResults(t)
 	}
 	return results
@@ -226,9 +236,14 @@ func (w forecastWalk) followCall(t *engine.Task, e *Entry, s *engine.Scope) cty.
 		w.program, w.prefix = program, e.Address+"/"
 		return evaluate.WithStatus(w.followProgram(), outcome.OK)
 	}
-	w.world.Cluster.Uncertain = true
 	w.leaveOpen(e.Address)
-	e.Action = engine.Action{Do: "make any change of", Whom: t.Call.Source}
+	return w.assumeAnyChange(t, e, t.Call.Source)
+}
+
+// assumeAnyChange notes a task or a call that the forecast cannot follow, and returns its results.
+func (w forecastWalk) assumeAnyChange(t *engine.Task, e *Entry, name string) cty.Value {
+	w.world.Cluster.Uncertain = true
+	e.Action = engine.Action{Do: "make any change of", Whom: name}
 	w.noteChange(cmp.Or(w.loop, w.entries[e.Address]), e, &world.Budget{})
 	return evaluate.UnknownResults(t)
 }

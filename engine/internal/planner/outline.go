@@ -56,15 +56,22 @@ func (m *planner) planOutlines() {
 	for n := 1; n < 2*first.mostCandidates; n++ {
 		forecasts = append(forecasts, m.makeForecast(entries, n/2, n%2))
 	}
+	for _, f := range forecasts {
+		m.addWarnings(f.panics)
+	}
 	for _, e := range entries {
 		addsToPlan := slices.ContainsFunc(forecasts, func(f *forecast) bool { return f.corrects[e] })
 		if !needsOutline(e) || !(isUnknownLoop(e) || addsToPlan) {
 			continue
 		}
 		e.Outline = mergeOutlines(lists.Map(forecasts, func(f *forecast) *Outline { return f.outlineOf(e) }))
-		if e.Kind == CallEntry { // the outline names each command
+		if e.Kind != CallEntry {
+			continue
+		}
+		e.Unjudged = slices.ContainsFunc(e.Outline.Changes, func(c Entry) bool { return c.Unjudged })
+		namesAllCommands := !slices.ContainsFunc(forecasts, func(f *forecast) bool { return f.reads[e] })
+		if namesAllCommands {
 			e.Own, e.Action = false, engine.Action{}
-			e.Unjudged = slices.ContainsFunc(e.Outline.Changes, func(c Entry) bool { return c.Unjudged })
 		}
 	}
 }
