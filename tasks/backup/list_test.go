@@ -17,10 +17,7 @@ import (
 // putRecord writes the record of a backup to a place, and an object with its size.
 func putRecord(t testing.TB, dir, cluster, run string, change func(*Record)) {
 	t.Helper()
-	taken, err := runStart(run)
-	if err != nil {
-		t.Fatal(err)
-	}
+	taken := engine.TimeOfID(run)
 	r := Record{Format: 1, Etcdplay: "0.1.0", Name: run, Cluster: cluster, Taken: taken, File: run + ".db.zst", Object: Sum{Size: 5}}
 	folder := filepath.Join(dir, cluster)
 	if err := os.MkdirAll(folder, 0o700); err != nil {

@@ -114,8 +114,8 @@ func TestProcesses(t *testing.T) {
 		{"Query", 9, func() error { _, err := h.Query(t.Context(), conn.Command{Argv: []string{"true"}}); return err }},
 		{"Run", 4, func() error { _, err := h.Run(t.Context(), conn.Command{Argv: []string{"true"}}); return err }},
 		{"WriteFile", 7, func() error { return put("a") }},
-		{"WriteFile again", 11, func() error { return put("a") }}, // it keeps the extended attributes
-		{"Rename", 8, func() error { return h.Rename(t.Context(), at("a"), at("b")) }},
+		{"WriteFile again", 11, func() error { return put("a") }},                      // it keeps the extended attributes
+		{"Rename", 9, func() error { return h.Rename(t.Context(), at("a"), at("b")) }}, // stat tells NFS from a local file system
 		{"Mkdir", 8, func() error { return h.Mkdir(t.Context(), at("dir"), conn.Attr{Mode: 0o700, Owner: "nobody"}) }},
 		{"Remove", 6, func() error { return h.Remove(t.Context(), at("b"), false) }},
 		{"SwapLease", 2, func() error { _, err := h.SwapLease(t.Context(), "", "a"); return err }},

@@ -81,10 +81,10 @@ func (w Writer) tlsProblem(f *diagnose.Finding) *Text {
 			"If that is intended, remove the auth block. Otherwise enable authentication once all clients have credentials.")
 	case diagnose.OpenToNetwork:
 		return say("Anybody who can connect to "+prose.List(p.URLs)+" can read and write all keys, because etcd asks for neither a password nor a client certificate.",
-			"Limit the client port to your clients in the firewall, or require client certificates. To require passwords, see "+advice.Inline("help", "enable-auth")+".")
+			"Limit the client port to your clients in the firewall, or require client certificates. To require passwords, see "+advice.Inline("explain", "enable-auth")+".")
 	case diagnose.CALacksKeyUsage:
 		return say("The CA "+p.Name+" has no key usage extension. Strict clients, such as Python 3.13, refuse the members' certificates.",
-			"Before you use such a client, create a CA with the key usage keyCertSign, and rotate to it. See "+advice.Inline("help", "rotate-ca")+".")
+			"Before you use such a client, create a CA with the key usage keyCertSign, and rotate to it. See "+advice.Inline("explain", "rotate-ca")+".")
 	case diagnose.SimpleTokens:
 		const cause = "etcd uses simple auth tokens, so each restart of a member invalidates its clients' tokens. Patroni may then demote PostgreSQL."
 		if h := w.ManagedHost(); h.IsObserved() {
