@@ -28,7 +28,7 @@ func TestErrorsOfCopiesAreInTheCopy(t *testing.T) {
 		"renamed task":     {[]string{"task.before.", "task.first.", `"etcd_members" "before"`, `"etcd_members" "first"`}, `"first"`, "use task.before"},
 		"changed as well":  {[]string{"local.reused", "local.re_used", "reused        = local.target.name ==", "re_used = true || local.target.name =="}, "re_used =", `renamed to "re_used"`},
 		"removed task":     {[]string{`task "etcd_move_leader" "step_down"`, `task "etcd_move_leader" "other"`, "when      = local.can_add_first", ""}, `include "replace-member/`, "uses task.step_down"},
-		"taken name":       {[]string{"  reused        =", "  adds_first = true\n  reused ="}, `include "replace-member/add-first"`, `already a local "adds_first" at copy.hcl`},
+		"taken name":       {[]string{"  reused        =", "  adds_first = true\n  reused ="}, `include "replace-member/order"`, `already a local "adds_first" at copy.hcl`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := strings.NewReplacer(c.edits...).Replace(string(original))

@@ -26,7 +26,73 @@ variable "survivor" {
   }
 }
 
-include "force-new-cluster-v2/options" {}
+variable "lost" {
+  type        = list(host)
+  default     = []
+  description = "Members whose machines are permanently lost. They are not contacted. Every other member must be reachable, so that it can be kept from starting again."
+
+  validation {
+    condition     = !contains(var.lost[*].name, var.survivor.name)
+    error_message = "${var.survivor.name} cannot be both the survivor and lost."
+  }
+
+  validation {
+    condition     = length(setsubtract(var.lost[*].name, cluster.members[*].name)) == 0
+    error_message = "Not members of cluster ${cluster.name}: ${join(", ", setsubtract(var.lost[*].name, cluster.members[*].name))}."
+  }
+}
+
+variable "rejoin" {
+  type        = list(host)
+  default     = []
+  description = "Hosts to add as members afterwards, in this order. They may be former members, whose old data is moved aside, or other hosts."
+
+  validation {
+    condition = (
+      !contains(var.rejoin[*].name, var.survivor.name)
+      && length(setsubtract(var.lost[*].name, var.rejoin[*].name)) == length(var.lost)
+    )
+    error_message = "The survivor and lost hosts cannot rejoin."
+  }
+
+  validation {
+    condition     = length(distinct(var.rejoin[*].name)) == length(var.rejoin)
+    error_message = "A host is listed twice: ${join(", ", var.rejoin[*].name)}."
+  }
+}
+
+variable "backup_dir" {
+  default     = "/var/lib/etcd_backup"
+  description = "Where the backup of the survivor is saved, in a directory named after the run."
+}
+
+variable "etcdctl" {
+  type        = string
+  default     = null
+  description = "The path of etcdctl on the survivor, from the same version as its etcd. Default: searched in the usual directories."
+}
+
+variable "proxy_hosts" {
+  type        = list(host)
+  default     = []
+  description = "Hosts that may run etcd proxies, in addition to the members' hosts. The output shows what each proxy needs."
+}
+
+variable "even_if_healthy" {
+  default     = false
+  description = "Continue even if the cluster has a quorum, and drop its healthy members."
+}
+
+variable "even_if_behind" {
+  default     = false
+  description = "Continue even if another readable member has a longer WAL than the survivor."
+}
+
+# var.lost_members: permanently lost members that the inventory omits.
+include "recovery/lost-members" {}
+
+# var.health_timeout: how long a member may take to catch up, and the cluster to become healthy.
+include "health-timeout" {}
 
 locals {
   endpoints = var.survivor.member.client_urls
@@ -40,9 +106,13 @@ locals {
 phase "survey" {
   description = "Find out which members are left, and which has the latest data."
 
+  # Refuses etcd 3.6 and later, which have no v2 API.
   include "force-new-cluster-v2/applies" {}
+
   task "etcd2_members" "before" { endpoints = local.endpoints }
   task "etcd2_health" "before_health" {}
+
+  # Refuses if the cluster has a quorum, or if the WAL of the survivor is damaged or shorter than that of another member.
   include "force-new-cluster-v2/checks" {}
 
   task "confirm" "sure" {
@@ -168,7 +238,7 @@ phase "grow" {
   description = "Add one host at a time; each must be running before the next is added."
   when        = length(var.rejoin) > 0
 
-  # 10. For each host: member add, its settings, and its start.
+  # 10. For each host: moves its old data aside, adds the member, writes its settings, and starts etcd.
   task "playbook" "join" {
     for_each = var.rejoin
     source   = "join-member-v2.hcl"
@@ -206,4 +276,5 @@ phase "prove" {
   }
 }
 
+# Outputs the path of the backup, the hosts that stay masked, what proxies need, and the members for the inventory.
 include "force-new-cluster-v2/outputs" {}

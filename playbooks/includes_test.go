@@ -12,14 +12,8 @@ import (
 
 // TestIncludesSayWhatTheyChange holds that a reader of the guide's playbooks sees every change without opening a fragment.
 func TestIncludesSayWhatTheyChange(t *testing.T) {
-	books := map[string]book{}
-	for _, b := range shipped(t) {
-		books[b.name] = b
-	}
-	mayChange := map[string]bool{}
-	for _, ty := range tasks.Types() {
-		mayChange[ty.Name] = ty.Effect == engine.Change || ty.Effect == engine.Destroy || ty.Role == engine.Calls
-	}
+	books := shippedByName(t)
+	mayChange := findChangingTypes()
 	var listChanges func(include *hclsyntax.Block) []string
 	listChanges = func(include *hclsyntax.Block) (names []string) {
 		each(books["fragments/"+include.Labels[0]].body, func(block *hclsyntax.Block) {
@@ -34,13 +28,12 @@ func TestIncludesSayWhatTheyChange(t *testing.T) {
 	}
 	changing := 0
 	for _, name := range []string{"scale", "join-member", "replace-member", "restore-v3", "force-new-cluster-v2", "join-member-v2"} {
-		lines := strings.Split(string(books[name].src), "\n")
 		each(books[name].body, func(block *hclsyntax.Block) {
 			if block.Type != "include" || len(listChanges(block)) == 0 {
 				return
 			}
 			changing++
-			if above := lines[block.TypeRange.Start.Line-2]; !strings.HasPrefix(strings.TrimSpace(above), "# ") {
+			if books[name].commentAbove(block) == "" {
 				t.Errorf("%s: say in a comment above the include what these tasks change: %s", block.DefRange(), strings.Join(listChanges(block), ", "))
 			}
 		})
@@ -48,4 +41,13 @@ func TestIncludesSayWhatTheyChange(t *testing.T) {
 	if changing == 0 {
 		t.Error("got no include that changes something")
 	}
+}
+
+// findChangingTypes says for the name of each task type whether its tasks may change something.
+func findChangingTypes() map[string]bool {
+	mayChange := map[string]bool{}
+	for _, ty := range tasks.Types() {
+		mayChange[ty.Name] = ty.Effect == engine.Change || ty.Effect == engine.Destroy || ty.Role == engine.Calls
+	}
+	return mayChange
 }

@@ -53,6 +53,20 @@ func shipped(t *testing.T) []book {
 	return books
 }
 
+func shippedByName(t *testing.T) map[string]book {
+	t.Helper()
+	books := map[string]book{}
+	for _, b := range shipped(t) {
+		books[b.name] = b
+	}
+	return books
+}
+
+// isForCopies reports whether b is a fragment that only sites' copies of earlier playbooks include.
+func (b book) isForCopies() bool {
+	return strings.HasPrefix(string(b.src), "# For copies of earlier releases.")
+}
+
 // each calls visit for each node of the type T in root.
 func each[T hclsyntax.Node](root hclsyntax.Node, visit func(T)) {
 	_ = hclsyntax.VisitAll(root, func(n hclsyntax.Node) hcl.Diagnostics {
@@ -145,6 +159,9 @@ func TestNoBlockIsCopied(t *testing.T) {
 	const mostLines = 7
 	first := map[string]string{}
 	for _, b := range shipped(t) {
+		if b.isForCopies() {
+			continue
+		}
 		each(b.body, func(block *hclsyntax.Block) {
 			if len(block.Labels) == 0 || strings.Count(b.text(block), "\n") < mostLines {
 				return

@@ -4,15 +4,11 @@
 #   3. Add a new member.
 #   4. Write the response into the drop-in, and start etcd.
 #   5. Check the health of the cluster.
+# A healthy member that is replaced on another host is normally stopped and removed only after step 4.
 playbook "replace-member" {
   language    = 1
   version     = "1.0.0"
   description = "Replace a failed member while the cluster still has a quorum."
-}
-
-headline {
-  text     = "replace ${var.failed.name} by a new member on ${local.place}${local.order}"
-  way_back = "none: a removed member cannot return. Its old data is not deleted"
 }
 
 variable "failed" {
@@ -36,7 +32,29 @@ variable "replacement" {
   }
 }
 
-include "join/options" {}
+variable "even_if_healthy" {
+  default     = false
+  description = "Replace the member even if it is healthy."
+}
+
+variable "add_first" {
+  type        = bool
+  default     = null
+  description = "If all members are healthy and the replacement is another host, remove the old member only when the new one votes. Default: true, unless a site playbook adds, changes or drops tasks."
+}
+
+variable "as_learner" {
+  default     = true
+  description = "Add the new member as a learner, and promote it to a voter once it has caught up (etcd 3.4 and later). With false, it is a voter at once, which raises the quorum immediately."
+}
+
+variable "set_old_data_aside" {
+  default     = false
+  description = "Move existing etcd data on a new host aside. Otherwise existing data is an error. The data of a replaced member is always moved aside."
+}
+
+# var.health_timeout: how long a member may take to catch up, and the cluster to become healthy.
+include "health-timeout" {}
 
 locals {
   target        = coalesce(var.replacement, var.failed)
@@ -48,12 +66,28 @@ locals {
   added         = merge(task.add, { member = local.target.member, token = cluster.token })
 }
 
+# Chooses the order: a healthy member that is replaced on another host stays until the new member votes.
+#   local.can_add_first  whether the cluster and var.add_first allow that order
+#   local.adds_first     whether this run has chosen that order; a resumed run keeps the choice
+#   local.place          the host of the new member, in words
+#   local.order          the order and its reason, in words
+include "replace-member/order" {}
+
+headline {
+  text     = "replace ${var.failed.name} by a new member on ${local.place}${local.order}"
+  way_back = "none: a removed member cannot return. Its old data is not deleted"
+}
+
 phase "survey" {
   description = "Check the cluster, and whether it keeps its quorum without the member."
   on          = local.target
 
   task "etcd_members" "before" { endpoints = local.endpoints }
   task "etcd_health" "before_health" { endpoints = local.endpoints }
+
+  # Refuses if the member is healthy, if the quorum needs it, or if the host cannot run the new member.
+  #   task.settings      the settings of etcd on the host of the new member
+  #   var.prepare_hosts  whether the next step may install what that host lacks
   include "replace-member/checks" {}
 
   # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
@@ -150,7 +184,20 @@ phase "join" {
 }
 
 # If the new member has joined first: stops the old member now, removes it, and moves its data aside.
-include "replace-member/add-first" {}
+phase "leave" {
+  description = "Remove the old member, now that the new one votes."
+  when        = local.adds_first
+
+  task "playbook" "old_last" {
+    source = "leave-member.hcl"
+    with = {
+      id             = local.old.id
+      endpoints      = local.new_endpoints
+      health_timeout = var.health_timeout
+      keep_tolerance = etcd::tolerance(task.before.count)
+    }
+  }
+}
 
 phase "prove" {
   description = "Check that the new member serves with the data of the others, and that nothing is worse than before."
@@ -166,4 +213,5 @@ phase "prove" {
   }
 }
 
+# Outputs the IDs of both members, the path of the old data, and the members for the inventory.
 include "replace-member/outputs" {}

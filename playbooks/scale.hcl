@@ -29,7 +29,23 @@ variable "new" {
   }
 }
 
-include "join/options" {}
+variable "allow_two" {
+  default     = false
+  description = "Allow a cluster of two members, which stops if either of them fails."
+}
+
+variable "as_learner" {
+  default     = true
+  description = "Add the new member as a learner, and promote it to a voter once it has caught up (etcd 3.4 and later). With false, it is a voter at once, which raises the quorum immediately."
+}
+
+variable "set_old_data_aside" {
+  default     = false
+  description = "Move existing etcd data on a new host aside. Otherwise existing data is an error. The data of a replaced member is always moved aside."
+}
+
+# var.health_timeout: how long a member may take to catch up, and the cluster to become healthy.
+include "health-timeout" {}
 
 locals { size = task.before.count + length(var.new) }
 
@@ -39,7 +55,12 @@ phase "survey" {
 
   task "etcd_members" "before" {}
   task "etcd_health" "before_health" {}
-  include "scale/checks" {}
+
+  # Refuses an unhealthy cluster, and a host whose data, settings, etcd version or certificates do not let it join.
+  #   task.settings      the settings of etcd on each new host
+  #   var.most_members   the largest allowed number of members
+  #   var.prepare_hosts  whether the next step may install what a host lacks
+  include "scale/survey" {}
 
   # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.
   include "prepare/hosts" {}
@@ -48,7 +69,7 @@ phase "survey" {
 phase "grow" {
   description = "Add one host at a time; each must be a healthy voter before the next is added."
 
-  # 1. to 3.
+  # 1. to 3. First stops etcd on the new host, and moves its data aside if set_old_data_aside is true.
   task "playbook" "join" {
     for_each = var.new
     source   = "join-member.hcl"
@@ -74,6 +95,7 @@ phase "prove" {
   }
 }
 
+# Outputs the number of members, and how many of them may fail.
 include "size" {}
 
 output "member_ids" {

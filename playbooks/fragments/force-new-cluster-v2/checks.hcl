@@ -1,20 +1,4 @@
 # Whether the quorum is lost, and whether var.survivor has the latest data.
-variable "proxy_hosts" {
-  type        = list(host)
-  default     = []
-  description = "Hosts that may run etcd proxies, in addition to the members' hosts. The output shows what each proxy needs."
-}
-
-variable "even_if_healthy" {
-  default     = false
-  description = "Continue even if the cluster has a quorum, and drop its healthy members."
-}
-
-variable "even_if_behind" {
-  default     = false
-  description = "Continue even if another readable member has a longer WAL than the survivor."
-}
-
 locals {
   self      = etcd::member_for(task.before.members, var.survivor)
   reachable = concat([var.survivor], local.others)

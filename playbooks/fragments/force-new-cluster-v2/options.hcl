@@ -1,3 +1,4 @@
+# For copies of earlier releases. The current force-new-cluster-v2.hcl has these blocks itself.
 variable "lost" {
   type        = list(host)
   default     = []
@@ -42,6 +43,22 @@ variable "etcdctl" {
   type        = string
   default     = null
   description = "The path of etcdctl on the survivor, from the same version as its etcd. Default: searched in the usual directories."
+}
+
+variable "proxy_hosts" {
+  type        = list(host)
+  default     = []
+  description = "Hosts that may run etcd proxies, in addition to the members' hosts. The output shows what each proxy needs."
+}
+
+variable "even_if_healthy" {
+  default     = false
+  description = "Continue even if the cluster has a quorum, and drop its healthy members."
+}
+
+variable "even_if_behind" {
+  default     = false
+  description = "Continue even if another readable member has a longer WAL than the survivor."
 }
 
 include "recovery/lost-members" {}

@@ -1,9 +1,4 @@
 # Whether the member has to be replaced, and whether local.target can run the new one.
-variable "even_if_healthy" {
-  default     = false
-  description = "Replace the member even if it is healthy."
-}
-
 locals {
   # Members are compared by ID, since two of them can have the same name.
   voters         = [for m in task.before_health.members : m.id if !m.learner]

@@ -42,7 +42,7 @@ func TestNeovim(t *testing.T) {
 	}
 	const want = `marked: even_if_helthy
 message: Unsupported argument: etcd_member_remove has no argument "even_if_helthy". Did you mean "even_if_healthy"?
-jumped to: fragments/replace-member/add-first.hcl: adds_first
+jumped to: fragments/replace-member/order.hcl: adds_first
 completed: id = (task.add.initial_cluster_state
 done
 `

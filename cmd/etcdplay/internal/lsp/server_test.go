@@ -147,7 +147,7 @@ func TestDefinition(t *testing.T) {
 		extension + `override "sta‸rt" {}`:                                `replace-member.hcl: "start"`,
 		extension + `drop "pro‸of" { reason = "no" }`:                     `replace-member.hcl: "proof"`,
 		extension + `presets { health_‸timeout = "1m" }`:                  `fragments/health-timeout.hcl: "health_timeout"`,
-		extension + "locals { a = local.adds_‸first }":                    "fragments/replace-member/add-first.hcl: adds_first",
+		extension + "locals { a = local.adds_‸first }":                    "fragments/replace-member/order.hcl: adds_first",
 		hosts + `cluster "c" { members = ["‸a"] }`:                        `p.hcl: "a"`,
 	} {
 		var got []location
