@@ -25,6 +25,7 @@ import (
 func TestCodes(t *testing.T) {
 	made := map[string]bool{string(diag.FormatMeaning): true} // by TestFormatKeepsMeaning
 	made[string(diag.EarlierFragments)] = true                // by TestEarlierFragments
+	made[string(diag.InternalLocal)] = true                   // by TestInternalLocals
 	note := func(ds engine.Diagnostics) {
 		for _, d := range ds {
 			made[d.Code] = true

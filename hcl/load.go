@@ -141,6 +141,7 @@ func (s *loader) loadWith(a *attempt, path string, src []byte, stack []string) (
 	if decoded == nil {
 		return nil, diag.Sort(found)
 	}
+	found = append(found, s.warnOfInternalLocals(decoded)...)
 	return s.checkPlaybook(decoded, append(stack, filepath.Clean(path)), found)
 }
 

@@ -21,7 +21,8 @@ import (
 // TestInterface holds that the names of the shipped playbooks stay as long as
 // their major version: site playbooks and callers refer to phases, tasks,
 // variables, outputs and locals. The list of each is in playbooks/interface; -update adds
-// what is new to it, and never takes anything out. Its lines are:
+// what is new to it, and never takes anything out. A new local is added only if it is marked
+// for extensions. The lines of a list are:
 //
 //	variable NAME TYPE
 //	output NAME
@@ -47,8 +48,13 @@ func TestInterface(t *testing.T) {
 				t.Fatalf("%v: go test ./cmd/etcdplay -run TestInterface -update writes it", err)
 			}
 			want := slices.DeleteFunc(strings.Split(string(src), "\n"), func(s string) bool { return s == "" })
-			have := append(names(book), locals(t, book, extensionHead(name, major))...)
-			for _, line := range have {
+			have := append(names(book), promisedLocals(t, book, extensionHead(name, major), want)...)
+			for _, l := range book.Locals {
+				if strings.HasPrefix(l.Name, "base_") {
+					t.Errorf("local %s: base_ is the prefix of names that a site hides", l.Name)
+				}
+			}
+			for _, line := range names(book) {
 				if strings.HasPrefix(strings.Fields(line)[1], "base_") {
 					t.Errorf("%s: base_ is the prefix of names that a site hides", line)
 				}
@@ -103,8 +109,28 @@ func names(p *hcl.Playbook) []string {
 	return list
 }
 
-// locals has a line for each local of p. head is the playbook block of an extension of p.
-func locals(t *testing.T, p *hcl.Playbook, head string) (list []string) {
+func TestOnlyMarkedLocalsArePromised(t *testing.T) {
+	const text = `playbook "base" { language = 1 }
+locals {
+  helper          = 1
+  helper_released = 2
+}
+
+# For extensions.
+locals { offered = 3 }
+
+task "etcd_members" "before" {}
+`
+	got := promisedLocals(t, loadGenerated(t, text), text, []string{"local helper_released number", "output helper"})
+	want := []string{"local helper_released number", "local offered number"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// promisedLocals has a line for each local of p that is listed already, or is marked for extensions.
+// head is the playbook block of an extension of p.
+func promisedLocals(t *testing.T, p *hcl.Playbook, head string, listed []string) (list []string) {
 	reads := map[string][]scope.Reference{}
 	for _, l := range p.Locals {
 		reads[l.Name] = scope.References(l.Expr.Expression)
@@ -131,6 +157,10 @@ func locals(t *testing.T, p *hcl.Playbook, head string) (list []string) {
 	}
 	values := loadGenerated(t, head).Outputs
 	for i, l := range p.Locals {
+		isListed := slices.ContainsFunc(listed, func(line string) bool { return strings.HasPrefix(line, "local "+l.Name+" ") })
+		if !isListed && !l.IsForExtensions() {
+			continue
+		}
 		line := "local " + l.Name + " " + kindOf(values[fmt.Sprint("site_", i)].Type())
 		if last := lastTask(l.Name); last >= 0 {
 			line += " after " + p.Tasks[last].Name

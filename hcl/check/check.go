@@ -279,7 +279,7 @@ func (c *checker) warnUnused() {
 		}
 	}
 	for _, l := range c.Playbook.Locals {
-		if !c.used["local."+l.Name] && l.Expr.File == c.Playbook.File && !isForExtensions(l) {
+		if !c.used["local."+l.Name] && l.Expr.File == c.Playbook.File && !l.IsForExtensions() {
 			c.add(diag.Warn(diag.New(diag.UnusedDeclaration, "Unused local", l.Expr.NameRange, l.Expr.Place,
 				"Nothing uses local.%s. Remove it.", l.Name)))
 		}

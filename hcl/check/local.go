@@ -1,12 +1,10 @@
 package check
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -131,13 +129,4 @@ func (c *checker) localValue(name string) cty.Value {
 		l.value, _ = c.evaluate(l.Expr, l.refs, nameScope{before: len(c.out.Tasks), local: true, what: "a local"})
 	}
 	return l.value
-}
-
-// isForExtensions reports whether the line above the block of a local says that its own playbook need not
-// use it. A comment changes no digest, and stays in a copy of the file.
-func isForExtensions(l *syntax.Local) bool {
-	f := l.Expr.File
-	return slices.ContainsFunc(f.Body.Blocks, func(b *hclsyntax.Block) bool {
-		return b.Range().ContainsPos(l.Expr.NameRange.Start) && bytes.HasSuffix(f.Source[:b.TypeRange.Start.Byte], []byte("# For extensions.\n"))
-	})
 }

@@ -132,6 +132,7 @@ const (
 	DroppedUsed    Code = "EP1808"
 	NoChange       Code = "EP1809"
 	SitePhase      Code = "EP1810"
+	InternalLocal  Code = "EP1811"
 )
 
 // Inventories.
@@ -293,6 +294,7 @@ func playbookCodes() []Entry {
 		{DroppedUsed, "a site playbook drops a task whose results are still used", "change the tasks that use them, or keep the task"},
 		{NoChange, "a part of a site playbook has no effect", "remove it"},
 		{SitePhase, "a phase of a site playbook has no valid position, or changes a phase of the base", "write after = phase.NAME in a new phase; add only rescue and always to one of the base"},
+		{InternalLocal, "an extension reads a local of a shipped playbook that a later release may change or remove", "compute the value in a local of your own"},
 	}
 }
 

@@ -1,6 +1,9 @@
 package syntax
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
@@ -68,6 +71,16 @@ type Variable struct {
 type Local struct {
 	Name string
 	Expr *Expr
+}
+
+// IsForExtensions reports whether the line above the block of the local is "# For extensions.". Such a local is
+// promised to extensions, and its own playbook need not use it. A comment changes no digest, and stays in a copy.
+func (l *Local) IsForExtensions() bool {
+	f := l.Expr.File
+	return slices.ContainsFunc(f.Body.Blocks, func(b *hclsyntax.Block) bool {
+		isMarked := bytes.HasSuffix(f.Source[:b.TypeRange.Start.Byte], []byte("# For extensions.\n"))
+		return isMarked && b.Range().ContainsPos(l.Expr.NameRange.Start)
+	})
 }
 
 // Phase is a phase block.

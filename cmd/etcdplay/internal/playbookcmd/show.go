@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,7 +29,10 @@ Fragments are then written out too, also for a playbook with errors. The errors
 follow on stderr.
 
 It also prints a template or a fragment that comes with the program, such as
-templates/etcd-member.conf.tmpl or join/rescue.`,
+templates/etcd-member.conf.tmpl or join/rescue.
+
+With interface/NAME, it lists the variables, phases, tasks, outputs and locals
+of a shipped playbook that an extension can rely on.`,
 		Args:              console.Takes(1, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -78,11 +82,14 @@ func printResolvedWithErrors(ui *console.Console, ref string) {
 	ui.PrintFile(string(text), render.Record{Message: path + " has errors.", Type: "playbook", Data: data})
 }
 
-// readPart returns the template or the fragment that ref names; kind is "" if it names neither.
+// readPart returns the template, interface or fragment that ref names; kind is "" if it names none of them.
 func readPart(ref string) (kind string, text []byte) {
 	name := strings.TrimPrefix(strings.TrimPrefix(ref, "etcdplay:"), site.ShippedDir)
 	if text, err := fs.ReadFile(playbooks.FS, name); err == nil && strings.HasPrefix(name, "templates/") {
 		return "template", text
+	}
+	if text := readInterface(name); text != nil {
+		return "interface", text
 	}
 	text, err := site.ReadFile(ref)
 	if err != nil {
@@ -93,4 +100,18 @@ func readPart(ref string) (kind string, text []byte) {
 		return "fragment", text
 	}
 	return "", nil
+}
+
+// readInterface returns the sorted list of promised names for a ref such as "interface/scale", or nil for any other ref.
+func readInterface(ref string) []byte {
+	name, isInterface := strings.CutPrefix(ref, "interface/")
+	if !isInterface || !slices.Contains(site.ListShippedNames(), name) {
+		return nil
+	}
+	versions, _ := fs.Glob(playbooks.FS, ref+"-[0-9].txt") // the pattern is well formed
+	if len(versions) == 0 {
+		return nil
+	}
+	text, _ := fs.ReadFile(playbooks.FS, slices.Max(versions)) // it was just listed
+	return bytes.Join(slices.SortedFunc(bytes.Lines(text), bytes.Compare), nil)
 }
