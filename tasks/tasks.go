@@ -17,6 +17,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/bootstrap"
@@ -29,6 +30,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/datamove"
 	"github.com/etcdplay/etcdplay/tasks/internal/keys"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
@@ -68,6 +70,12 @@ func Types() []*engine.Type {
 
 // DataOf reads which member and cluster the data directory on the task's host belongs to.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return systemd.DataOf(ctx, l) }
+
+// ReadDataDir reads a data directory on a host, without checking the pages of its database. The result has the type
+// snapshot.Holdings.
+func ReadDataDir(ctx context.Context, r conn.Reader, dir string) (datadir.Observation, error) {
+	return datadir.ReadOnHost(ctx, r, dir, "", true)
+}
 
 // AwaitDependents is for runs.Env.AwaitDependents.
 func AwaitDependents(ctx context.Context, l engine.Look) error {

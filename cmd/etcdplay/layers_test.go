@@ -32,6 +32,7 @@ var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, mac
 type layer struct {
 	path   string
 	ours   []string // paths of layers; a package may always import its own layer
+	except []string // paths of layers that it must not import, although ours includes them
 	others []string // prefixes of import paths; nil means only the standard library
 	any    bool     // all libraries are allowed
 }
@@ -77,12 +78,12 @@ var layers = []layer{
 	{path: "engine/enginetest", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "tasks/etcd2", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
-	{path: inCheck + "facts", ours: append([]string{"tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...)},
+	{path: inCheck + "facts", ours: append([]string{"tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/internal/datadir", "tasks/internal/provenance"}, tasksMay...)},
 	{path: inCheck + "factstest", ours: []string{inCheck + "facts", "engine", "engine/world", "tasks/etcd"}},
 	{path: inCheck + "flaws"},
 	{path: inCheck + "probe", ours: append([]string{inCheck + "facts", "tasks/etcdunit"}, tasksMay...)},
-	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "tasks/internal/neighbour", "engine/conn/ssh", "tasks/etcd2", "tasks/salvage", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/onhost", "tasks/program", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
-	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...)},
+	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "tasks/internal/neighbour", "engine/conn/ssh", "tasks/etcd2", "tasks/salvage", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/onhost", "tasks/program", "tasks/internal/datadir", "tasks/internal/provenance", "tasks/systemd"}, tasksMay...)},
+	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal/datadir", "tasks/internal/provenance"}, tasksMay...)},
 	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/internal", "tasks/internal/progress", "tasks/internal/compaction", "tasks/internal/datatrial", "tasks/internal/etcdlog"}},
 	{path: "tasks/check", ours: append([]string{inCheck, "tasks/internal/recovery", "tasks/backup", "tasks/configure", "tasks/etcd"}, tasksMay...)},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
@@ -135,6 +136,11 @@ var layers = []layer{
 	{path: "tasks/internal/survey", ours: []string{"engine", "engine/world", "tasks/etcd", "tasks/etcd2"}},
 	{path: "tasks/internal/segment", others: []string{"filippo.io/age", "github.com/klauspost/compress"}},
 	{path: "tasks/internal/packing", ours: []string{"engine", "tasks/internal"}, others: []string{"github.com/klauspost/compress"}},
+	{path: "tasks/internal/dbfile", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/packing", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
+	{path: "tasks/internal/datadir", ours: []string{"tasks/internal/dbfile", "engine/conn", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/internal/oldcluster", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
+	{path: "tasks/internal/provenance", ours: []string{"engine/conn", "tasks/etcdunit", "tasks/internal", "tasks/systemd"}},
+	{path: "tasks/internal/snaprecord", ours: []string{"tasks/internal/dbfile"}},
+	{path: "tasks/internal/snaptest", ours: []string{"engine", "engine/", "tasks/internal/datadir", "tasks/onhost"}, others: taskLibraries},
 	{path: "tasks/internal", ours: []string{"engine", "engine/conn", "engine/conn/local", "engine/world"}, others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys", "google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/configure", "tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},
@@ -142,16 +148,23 @@ var layers = []layer{
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
 	{path: "tasks/backup/store", ours: []string{"engine/pki", "tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
-	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/etcd", "tasks/internal/recorder", "tasks/onhost", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync", "go.etcd.io/etcd/api/v3", "google.golang.org/grpc", "google.golang.org/protobuf/proto"}},
+	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/etcd", "tasks/internal/recorder", "tasks/onhost", "tasks/internal/snaprecord", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync", "go.etcd.io/etcd/api/v3", "google.golang.org/grpc", "google.golang.org/protobuf/proto"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/crypto/ssh", "golang.org/x/sys"}},
-	{path: "tasks/snapshot/internal/dbfile", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/packing", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
-	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "engine/world", "tasks/internal/quorum", "tasks/etcd", "tasks/internal", "tasks/internal/lineage", "tasks/internal/oldcluster", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
-	{path: "tasks/snapshot", ours: append(tasksMay, "engine/journal", "tasks/snapshot/", "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/internal/survey", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress/zstd", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
+	{path: inSnapshot + "localdisk", ours: []string{"engine", "engine/journal"}},
+	{path: inSnapshot + "layout", ours: []string{"engine", "engine/conn", "tasks/internal", "tasks/internal/inspect"}},
+	{path: inSnapshot + "snapfile", ours: []string{"engine", "tasks/internal", "tasks/internal/dbfile", "tasks/onhost"}},
+	{path: inSnapshot + "save", ours: append(andDataReaders("localdisk", "snapfile"), "engine/journal", "tasks/clientcert", "tasks/etcd"), others: append([]string{"github.com/klauspost/compress/zstd"}, taskLibraries...)},
+	{path: inSnapshot + "restore", ours: append(andDataReaders("layout", "localdisk", "snapfile"), "engine/journal"), others: []string{"go.etcd.io/", "go.uber.org/zap"}},
+	{path: inSnapshot + "verify", ours: append(andDataReaders("localdisk", "restore", "snapfile"), "engine/journal", "tasks/etcd"), others: append([]string{"go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf"}, taskLibraries...)},
+	{path: inSnapshot + "remains", ours: append(andDataReaders("layout"), "tasks/etcd", "tasks/etcdunit", "tasks/internal/survey", "tasks/systemd")},
+	{path: inSnapshot + "swap", ours: append(andDataReaders("layout", "remains"), "tasks/etcd")},
+	{path: inSnapshot + "undo", ours: append(andDataReaders("layout", "remains"), "tasks/etcd", "tasks/etcdunit", "tasks/internal/survey", "tasks/systemd")},
+	{path: "tasks/snapshot", ours: append(andDataReaders(), inSnapshot)},
 	{path: "tasks/salvage/internal", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "google.golang.org/protobuf"}},
 	{path: "tasks/salvage", ours: append([]string{"engine/journal", "tasks/salvage/", "tasks/backup", "tasks/internal/packing", "tasks/onhost"}, tasksMay...)},
 	{path: "tasks/keyspace", ours: []string{"engine", "tasks/internal", "tasks/internal/keys", "tasks/internal/keyset", "tasks/internal/keysource"}},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
-	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},
+	{path: "tasks", ours: []string{"engine", "engine/conn", "engine/world", "tasks/"}},
 	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/size", "engine/world"}, others: []string{
 		"github.com/goccy/go-yaml", "github.com/zclconf/go-cty-yaml",
 		"github.com/hashicorp/hcl/v2", "github.com/hashicorp/go-version", "github.com/zclconf/go-cty",
@@ -162,8 +175,8 @@ var layers = []layer{
 	{path: inner + "exit", ours: libraries},
 	{path: inner + "server", ours: libraries},
 	{path: inner + "report", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty"}},
-	{path: inner + "site", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/mod", "golang.org/x/sys"}},
-	{path: inner + "discovery", ours: andLibraries("exit", "site")},
+	{path: inner + "site", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/mod", "golang.org/x/sys"}, except: []string{"tasks/snapshot"}},
+	{path: inner + "discovery", ours: andLibraries("exit", "site"), except: []string{"tasks/snapshot"}},
 	{path: inner + "retention", ours: andLibraries("report"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "timers", ours: libraries},
 	{path: inner + "operation", ours: andLibraries("exit", "report", "retention", "site", "timers"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
@@ -192,6 +205,9 @@ const inCheck = "tasks/check/internal/"
 // inUnit is the directory of the packages behind tasks/etcdunit.
 const inUnit = "tasks/etcdunit/internal/"
 
+// inSnapshot is the directory of the packages behind tasks/snapshot.
+const inSnapshot = "tasks/snapshot/internal/"
+
 // inner is the folder of the program's internal packages.
 const inner = "cmd/etcdplay/internal/"
 
@@ -202,6 +218,15 @@ func andContract(names ...string) []string {
 		all = append(all, "engine/internal/"+name)
 	}
 	return all
+}
+
+// andDataReaders returns these packages behind tasks/snapshot, those that read data and its records, and tasksMay.
+func andDataReaders(names ...string) []string {
+	all := []string{"tasks/internal/datadir", "tasks/internal/dbfile", "tasks/internal/provenance", "tasks/internal/snaprecord", "tasks/onhost"}
+	for _, name := range names {
+		all = append(all, inSnapshot+name)
+	}
+	return append(all, tasksMay...)
 }
 
 // andLibraries returns these internal packages, and the libraries.
@@ -282,9 +307,12 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || slices.Contains(forAll, to.path) || slices.ContainsFunc(l.ours, func(o string) bool {
+		if to == nil || slices.Contains(l.except, to.path) {
+			return false
+		}
+		return to.path == l.path || slices.Contains(forAll, to.path) || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
-		}))
+		})
 	}
 	first, _, _ := strings.Cut(imp, "/")
 	if !strings.Contains(first, ".") {

@@ -17,7 +17,7 @@ import (
 var ownFiles = []string{
 	"engine/input/",
 	// Tools and tests of this repository.
-	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/",
+	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/", "tasks/internal/snaptest/",
 	// The state folder and sandboxes.
 	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
 	"cmd/etcdplay/internal/timers/", "tasks/internal/keys/", "tasks/internal/keyset/", "tasks/internal/recorder/",
@@ -28,7 +28,7 @@ var ownFiles = []string{
 	"cmd/etcdplay/rehearsal/capacity.go", "cmd/etcdplay/internal/site/edit_file.go",
 	// Data of any size, which is streamed or copied as it is: snapshots, programs, uploads, bug reports.
 	"tasks/snapshot/", "tasks/salvage/", "tasks/internal/keysource/", "tasks/internal/rebuild/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
-	"tasks/internal/etcddb/", "tasks/backup/fetch_parts.go",
+	"tasks/internal/etcddb/", "tasks/internal/datadir/", "tasks/internal/dbfile/", "tasks/internal/snaprecord/", "tasks/backup/fetch_parts.go",
 	"tasks/fetch/archive.go", "tasks/file/download.go", "tasks/file/upload.go", "tasks/program/install.go", "tasks/program/source.go",
 	"cmd/etcdplay/internal/schedulecmd/schedule_trial.go",
 	"cmd/etcdplay/bugreport/extract.go", "cmd/etcdplay/internal/testcmd/mirror.go",

@@ -21,7 +21,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
 )
 
 // month is 30 days of backups in one place. Storage fails on request: the changes that it makes, after
@@ -176,8 +177,8 @@ func (m *month) run(t *testing.T, run string, now time.Time, outcome string, r *
 func (m *month) save(t *testing.T, now time.Time, tried bool) {
 	t.Helper()
 	sum := sumText(m.content)
-	writeJSON(t, m.snapshot+".json", snapshot.Record{Format: 1, ClusterID: "c1", TakenAt: now, Contents: snapshot.Contents{Size: sum.Size, SHA256: sum.SHA256}})
-	trial := snapshot.TrialRecord{Format: 1, SHA256: sum.SHA256}
+	writeJSON(t, m.snapshot+".json", snaprecord.Record{Format: 1, ClusterID: "c1", TakenAt: now, Contents: dbfile.Contents{Size: sum.Size, SHA256: sum.SHA256}})
+	trial := snaprecord.Trial{Format: 1, SHA256: sum.SHA256}
 	if !tried {
 		trial.SHA256 = "of another one"
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
 )
 
 // Types lists the task types of this package.
@@ -68,8 +68,8 @@ type storeState struct {
 	// Size is that of the snapshot; -1 if it does not exist, as in a plan that saves it first.
 	Size int64 `json:"size"`
 	// Record is the snapshot's own; nil if it has none.
-	Record *snapshot.Record      `json:"record"`
-	Trial  *snapshot.TrialRecord `json:"trial"` // nil if it was not tested
+	Record *snaprecord.Record `json:"record"`
+	Trial  *snaprecord.Trial  `json:"trial"` // nil if it was not tested
 	// Stored is the backup of this run that the place has already; nil if there is none.
 	Stored *Backup `json:"stored"`
 	// Unreadable reports that this machine has private keys for the place, but none for its recipients.
@@ -85,7 +85,7 @@ func (s storeState) isStored() bool {
 	return s.Stored != nil && s.Stored.State == Complete && (s.Record == nil || s.Stored.Snapshot == savedSum(*s.Record))
 }
 
-func savedSum(r snapshot.Record) Sum { return Sum{r.Size, r.SHA256} }
+func savedSum(r snaprecord.Record) Sum { return Sum{r.Size, r.SHA256} }
 
 func (s storeState) results(r Record, changed bool) storeResults {
 	results := storeResults{Changed: changed, Name: r.Name, Size: r.Object.Size, SHA256: r.Object.SHA256, Tried: r.Trial != nil, Warning: s.Warning}
@@ -111,7 +111,7 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 		return s, err
 	}
 	if s.Size >= 0 {
-		r, trial, err := snapshot.ReadRecords(a.Snapshot)
+		r, trial, err := snaprecord.Read(a.Snapshot)
 		if err == nil {
 			s.Record, s.Trial = &r, trial
 		} else if !errors.Is(err, fs.ErrNotExist) {

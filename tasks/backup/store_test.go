@@ -19,7 +19,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
 )
 
 const testRun = "20261122T095500Z-7f3a"
@@ -51,11 +52,11 @@ func newBench(t testing.TB) *bench {
 
 func (b *bench) writeRecords(t testing.TB, saved, tried Sum) {
 	t.Helper()
-	writeJSON(t, b.snapshot+".json", snapshot.Record{
+	writeJSON(t, b.snapshot+".json", snaprecord.Record{
 		Format: 1, ClusterID: "c1", MemberID: "m1", TakenAt: time.Date(2026, 11, 22, 9, 55, 4, 0, time.UTC),
-		Contents: snapshot.Contents{Size: saved.Size, SHA256: saved.SHA256, Revision: 42, TotalKeys: 7, Version: "3.6.0", Kubernetes: true},
+		Contents: dbfile.Contents{Size: saved.Size, SHA256: saved.SHA256, Revision: 42, TotalKeys: 7, Version: "3.6.0", Kubernetes: true},
 	})
-	writeJSON(t, b.snapshot+".trial.json", snapshot.TrialRecord{Format: 1, SHA256: tried.SHA256, Etcd: "3.6.16", HashKV: "abcd"})
+	writeJSON(t, b.snapshot+".trial.json", snaprecord.Trial{Format: 1, SHA256: tried.SHA256, Etcd: "3.6.16", HashKV: "abcd"})
 }
 
 func (b *bench) look() engine.Look {
@@ -239,7 +240,7 @@ func TestStoreAgain(t *testing.T) {
 			b := newBench(t)
 			writeFile(t, b.place.Directory, nil) // no directory can be made there
 			if _, err := applyStore(t.Context(), engine.Hands{Look: b.look()}, b.args(), storeState{
-				Size: int64(len(b.content)), Record: &snapshot.Record{Contents: snapshot.Contents{Size: int64(len(b.content)), SHA256: sumText(b.content).SHA256}},
+				Size: int64(len(b.content)), Record: &snaprecord.Record{Contents: dbfile.Contents{Size: int64(len(b.content)), SHA256: sumText(b.content).SHA256}},
 			}); err == nil {
 				t.Fatal("stored in a file")
 			}

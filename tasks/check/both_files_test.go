@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 func TestShortWALDoesNotHideLostKeys(t *testing.T) {
@@ -37,7 +37,7 @@ func TestSalvageOfUnreadableWAL(t *testing.T) {
 }
 
 // damageBothFiles leaves nothing that identifies the data of a member.
-func damageBothFiles(d *snapshot.Holdings) {
+func damageBothFiles(d *datadir.Observation) {
 	damage(d)
 	d.LogReadable, d.Member, d.Cluster, d.Index, d.LastWrite = false, "", "", 0, 0
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // withData is healthy for a cluster at revision 50 and index 100, whose inventory has the addresses.
@@ -28,26 +28,26 @@ func withData(n int) fixture {
 }
 
 // examine gives the host the observation of whole data, and returns that data.
-func (f *fixture) examine(i int) *snapshot.Holdings {
-	d := &snapshot.Holdings{
+func (f *fixture) examine(i int) *datadir.Observation {
+	d := &datadir.Observation{
 		Exists: true, LogReadable: true, Whole: true, Member: fmt.Sprint(i + 1), Cluster: "c1", Index: 100, Commit: 100, Applied: 100, Revision: 50,
-		Outline: &snapshot.Outline{Revision: 50, Applied: 100, Version: "3.7.0"},
+		Outline: &datadir.Outline{Revision: 50, Applied: 100, Version: "3.7.0"},
 	}
 	for _, m := range healthy(len(f.Hosts)).Cluster.Members {
-		d.Outline.Members = append(d.Outline.Members, snapshot.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
+		d.Outline.Members = append(d.Outline.Members, datadir.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
 	}
 	f.Hosts[i].Examined, f.Hosts[i].Evidence = true, Evidence{Data: d}
 	return d
 }
 
 // fail stops the member, and returns its data.
-func (f *fixture) fail(i int) *snapshot.Holdings {
+func (f *fixture) fail(i int) *datadir.Observation {
 	f.stop(i)
 	return f.examine(i)
 }
 
 // cutPower lets no member answer, and returns the data of all.
-func (f *fixture) cutPower() (data []*snapshot.Holdings) {
+func (f *fixture) cutPower() (data []*datadir.Observation) {
 	for i := range f.Hosts {
 		data = append(data, f.fail(i))
 	}
@@ -118,11 +118,11 @@ func (f *fixture) electOnOldData(writeTerm uint64) {
 	}
 }
 
-func damage(d *snapshot.Holdings) {
+func damage(d *datadir.Observation) {
 	d.Problem, d.Whole, d.Outline = "the database is damaged", false, nil
 }
 
-func setProgress(d *snapshot.Holdings, index uint64, revision int64) {
+func setProgress(d *datadir.Observation, index uint64, revision int64) {
 	d.Index, d.Commit, d.Applied, d.Outline.Applied, d.Revision, d.Outline.Revision = index, index, index, index, revision, revision
 }
 

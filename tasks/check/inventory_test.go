@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 )
 
 func TestOutdatedInventory(t *testing.T) {
@@ -31,7 +31,7 @@ func TestOutdatedInventory(t *testing.T) {
 			func(f *fixture) {
 				f.Client.ID, f.Cluster, f.Members = "a1", world.Cluster{ID: "b2"}, nil
 				f.Select = []string{"--inventory", "my prod.hcl"}
-				f.Hosts[1].Successions = []snapshot.Succession{{Run: "20261130T091500Z-1f2e", From: "a1", To: "b2"}}
+				f.Hosts[1].Successions = []provenance.Succession{{Run: "20261130T091500Z-1f2e", From: "a1", To: "b2"}}
 			},
 			Critical, "began on 2026-11-30 at 09:15 UTC", "etcdplay init --update --inventory 'my prod.hcl'",
 		},

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 )
 
 func firstRemedy(f fixture) Remedy {
@@ -33,7 +33,7 @@ func TestPromotionInAnyDataCounts(t *testing.T) {
 }
 
 func TestDatabaseAheadOfLog(t *testing.T) {
-	trail := func(all ...*snapshot.Holdings) {
+	trail := func(all ...*datadir.Observation) {
 		for _, d := range all {
 			d.Index, d.Commit, d.LogTrails, d.LogReadable, d.Problem = 90, 90, true, false, "the log is cut"
 		}

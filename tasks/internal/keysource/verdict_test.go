@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
@@ -75,7 +77,7 @@ func TestVerdictsAgree(t *testing.T) {
 			warnings := slices.DeleteFunc(s.Notes, func(note string) bool { return strings.Contains(note, "has no checksum") })
 			byKeys := describeVerdict(path, warnings, err)
 
-			var status snapshot.Contents
+			var status dbfile.Contents
 			err = onhost.Here(t.Context(), "snapshot-status", map[string]any{"path": path, "unhashed": true}, &status)
 			byRestore := describeVerdict(path, status.Warnings, err)
 			if byKeys != byRestore || !strings.HasPrefix(byKeys, c.want) {
@@ -84,7 +86,7 @@ func TestVerdictsAgree(t *testing.T) {
 			if strings.Contains(c.want, "sha256") { // a data directory has no checksum
 				return
 			}
-			var data snapshot.Holdings
+			var data datadir.Observation
 			errData := onhost.Here(t.Context(), "data-dir-database", map[string]any{"path": path}, &data)
 			if (errData == nil) != (err == nil) {
 				t.Errorf("data directory: got %v, want %s", errData, c.want)

@@ -25,9 +25,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // Cluster is what was found from the first host, the one whose address was given.
@@ -172,7 +172,7 @@ func (d *Cluster) findMembers(ctx context.Context) error {
 		return nil
 	}
 	d.NotListed, d.isSilent = err, true
-	data, _ := snapshot.ReadHoldings(ctx, host, d.installation.DataDir, "", true) // the first error says more
+	data, _ := tasks.ReadDataDir(ctx, host, d.installation.DataDir) // the first error says more
 	if data.Outline == nil || len(data.Outline.Members) == 0 {
 		return engine.Tag(fmt.Errorf("the members are not known: %w, and %s has no data in %s that lists them. Name the host of another member",
 			err, d.address.Host, cmp.Or(d.installation.DataDir, "its data directory")), conn.ErrUnreachable)

@@ -8,8 +8,8 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/locality"
+	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // addDefaultMember completes the installation of a single member that was used with etcd's default peer URL. Without
@@ -28,7 +28,7 @@ func addDefaultMember(ctx context.Context, pool *hosts.Pool, spec engine.HostSpe
 	if err != nil || dir == "" {
 		return i
 	}
-	data, _ := snapshot.ReadHoldings(ctx, host, dir, "", true) // without an outline, nothing is known
+	data, _ := tasks.ReadDataDir(ctx, host, dir) // without an outline, nothing is known
 	if data.Outline == nil || len(data.Outline.Members) != 1 {
 		return i
 	}

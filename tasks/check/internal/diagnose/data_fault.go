@@ -7,8 +7,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // DataFault is why a member cannot continue with the data on its host. Any fault makes the data recovery.Useless, which
@@ -106,7 +106,7 @@ func (j *judge) mayBeFixed(m world.Member) bool {
 
 // wasElectedOnOldWAL reports whether the WAL is an old copy on which a leader was elected, and which has no writes since.
 // Its member votes for no member that has the committed entries. Without a raft snapshot, etcd exits whenever it leads one.
-func (j *judge) wasElectedOnOldWAL(d *snapshot.Holdings) bool {
+func (j *judge) wasElectedOnOldWAL(d *datadir.Observation) bool {
 	if j.HasQuorum() || !d.LogReadable || d.Snap > 0 {
 		return false
 	}
@@ -144,7 +144,7 @@ func (j *judge) canFillWAL(h *facts.Host) bool {
 }
 
 // canSendEntries reports whether the member is a voter with all entries that the database in d has applied.
-func (j *judge) canSendEntries(m world.Member, d *snapshot.Holdings) bool {
+func (j *judge) canSendEntries(m world.Member, d *datadir.Observation) bool {
 	own := j.Host(m.Host).Data
 	switch {
 	case m.Learner:

@@ -6,7 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 )
 
 // judgeSuccession reports whether the hosts record a restore or an undo that has outdated the inventory's ID. The finding
@@ -22,8 +22,8 @@ func (j *judge) judgeSuccession() bool {
 	if j.PinnedID() == "" || (!answers && !isOnAllHosts) {
 		return false
 	}
-	recorded := lists.FlatMap(j.Hosts, func(h *facts.Host) []snapshot.Succession { return h.Successions })
-	last, _ := snapshot.ExplainID(recorded, j.PinnedID(), id)
+	recorded := lists.FlatMap(j.Hosts, func(h *facts.Host) []provenance.Succession { return h.Successions })
+	last, _ := provenance.ExplainID(recorded, j.PinnedID(), id)
 	if last == nil {
 		return false
 	}

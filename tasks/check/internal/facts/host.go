@@ -10,9 +10,10 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/compaction"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 )
 
 // Host is all that was read on a host of the inventory. What could not be read is zero; see NotRead.
@@ -75,8 +76,8 @@ type Host struct {
 	Changes    []Change             // the values of Next.Settings
 
 	// How the host differs from the inventory.
-	Unapplied   []Unapplied           `json:",omitempty"`
-	Successions []snapshot.Succession `json:",omitempty"` // read only if the host has another cluster ID
+	Unapplied   []Unapplied             `json:",omitempty"`
+	Successions []provenance.Succession `json:",omitempty"` // read only if the host has another cluster ID
 
 	// The data and its disk.
 	DataDir, WALDir string
@@ -92,7 +93,7 @@ type Host struct {
 	Abandoned       string // how the next start would use another directory than the etcd that runs
 	Denied          string // why the next start could not open the data
 	Displaced       bool   // other files are now where etcd has opened its own
-	WALLacksWrites  bool   // see snapshot.Holdings; read only of the leader, and only if there is a reason
+	WALLacksWrites  bool   // see datadir.Observation; read only of the leader, and only if there is a reason
 
 	UnusedData []UnusedData `json:",omitempty"` // read only if the cluster has never had a key
 
@@ -161,7 +162,7 @@ const (
 // Evidence is what a host shows of why no member serves there. What could not be read is zero.
 type Evidence struct {
 	configure.StartProblems
-	Data *snapshot.Holdings // nil if it was not read
+	Data *datadir.Observation // nil if it was not read
 
 	RestoredBy string   // the run that has made the data from a snapshot
 	Forked     bool     // the cluster lacks the last write in Data; unless a member runs on it, only if it has passed that revision
@@ -321,7 +322,7 @@ func (h *Host) NeedsTrial() bool {
 }
 
 // Outline returns what the database on the host says; nil if that is not known.
-func (h *Host) Outline() *snapshot.Outline {
+func (h *Host) Outline() *datadir.Outline {
 	if d := h.Data; d != nil {
 		return d.Outline
 	}

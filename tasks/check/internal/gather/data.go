@@ -12,17 +12,17 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // readData reads log and database of a host; nil if that is not possible, which is noted under the subject.
-func readData(ctx context.Context, r conn.Reader, h *hostReader, s facts.Subject) *snapshot.Holdings {
+func readData(ctx context.Context, r conn.Reader, h *hostReader, s facts.Subject) *datadir.Observation {
 	db, _ := r.Stat(ctx, ondisk.DefaultDirs(h.DataDir).Database()) // one that is missing has no size
 	for try := 1; ; try++ {
-		data, err := snapshot.ReadHoldings(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
+		data, err := datadir.ReadOnHost(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
 		if err != nil {
 			h.noteNotRead(ctx, s, err)
 			return nil

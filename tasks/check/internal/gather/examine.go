@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 )
 
 const (
@@ -68,7 +68,7 @@ func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
 			all.Go(func() { h.UnusedData = g.findUnusedData(ctx, r, h) })
 		}
 		if h.Examined && h.DataDir != "" {
-			all.Go(func() { h.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) }) // an error proves nothing
+			all.Go(func() { h.RestoredBy, _ = provenance.FindRestorer(ctx, r, h.DataDir) }) // an error proves nothing
 		}
 		if isDown(h) {
 			all.Go(func() {

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 )
 
 // ReadUnapplied reads only which of the inventory's settings these hosts lack.
@@ -50,6 +50,6 @@ func (h *hostReader) readSuccessions(ctx context.Context, r conn.Reader, f *fact
 	}
 	isOther := id != "" && f.PinnedID() != "" && id != f.PinnedID()
 	if isOther && h.DataDir != "" {
-		h.Successions, _ = snapshot.ReadSuccessions(ctx, r, h.DataDir) // without them, the ID stays unexplained
+		h.Successions, _ = provenance.ReadSuccessions(ctx, r, h.DataDir) // without them, the ID stays unexplained
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 	"github.com/etcdplay/etcdplay/tasks/program"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // forceDropIn is the file that force-new-cluster-v2 writes, and that start-member can remove.
@@ -133,7 +133,7 @@ func (g *Reading) readLeftovers(ctx context.Context, lacksMembers bool) {
 		all.Go(func() { h.noteNotRead(ctx, facts.HostProbes, h.readKeptFiles(ctx, l)) })
 		all.Go(func() {
 			h.RestorePoints = lists.Filter([]string{h.HeldBy, h.RestoredBy}, func(run string) bool {
-				return run != "" && snapshot.MayHaveRestorePoint(ctx, l.Host, h.DataDir, run)
+				return run != "" && provenance.MayHaveRestorePoint(ctx, l.Host, h.DataDir, run)
 			})
 		})
 	}

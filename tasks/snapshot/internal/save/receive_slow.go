@@ -1,0 +1,104 @@
+package save
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding/gzip"
+	"google.golang.org/grpc/status"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
+)
+
+// A snapshot is compressed if that is faster: by a relay on the member's host, or else by etcd 3.5 and later, which answer
+// with gzip if the request is compressed. Both cost the host a core, and are slower than a fast network. So a transfer
+// from a member that is near begins without, and again if the line is slow.
+
+const (
+	lineTrial    = time.Second           // how long a transfer shows the speed of its line
+	slowForGzip  = 15e6                  // bytes a second; etcd's gzip does 25 MB on a slow processor
+	slowForRelay = 30e6                  // bytes a second
+	farLine      = 10 * time.Millisecond // a round trip that leaves the data center
+	leastRelayed = 32 << 20              // bytes; for a smaller database, sending the relay costs more than it saves
+)
+
+var errSlowLine = errors.New("the network link is slow")
+
+// transfer is the ways in which one snapshot can get to a file.
+type transfer struct {
+	saveRequest
+	client   *clientv3.Client
+	file     string
+	progress func(done, total int64)
+}
+
+// receiveFastest receives the snapshot of a database with this size. If a relay fails, the member is asked directly.
+func (t transfer) receiveFastest(ctx context.Context, size int64) (dbfile.Contents, error) {
+	if t.Relay != nil && size >= leastRelayed {
+		if !t.isFar(ctx) {
+			if got, err := t.receiveUnlessSlow(ctx, slowForRelay); !errors.Is(err, errSlowLine) {
+				return got, err
+			}
+		}
+		got, err := t.receive(ctx, t.Relay, t.progress)
+		if err == nil || ctx.Err() != nil || errors.Is(err, localdisk.ErrNoSpace) {
+			return got, err
+		}
+	}
+	if got, err := t.receiveUnlessSlow(ctx, slowForGzip); !errors.Is(err, errSlowLine) {
+		return got, err
+	}
+	got, err := t.receive(ctx, requestSnapshot(t.client, grpc.UseCompressor(gzip.Name)), t.progress)
+	if status.Code(err) == codes.Unimplemented {
+		return t.receive(ctx, requestSnapshot(t.client), t.progress)
+	}
+	return got, err
+}
+
+// isFar reports whether even the fastest of some requests has taken a long round trip.
+func (t transfer) isFar(ctx context.Context) bool {
+	for range 3 {
+		begun := time.Now()
+		asked, cancel := context.WithTimeout(ctx, loginTimeout)
+		_, err := pb.NewMaintenanceClient(t.client.ActiveConnection()).Status(asked, &pb.StatusRequest{})
+		cancel()
+		if err != nil || time.Since(begun) < farLine {
+			return false
+		}
+	}
+	return true
+}
+
+// receiveUnlessSlow returns errSlowLine if the bytes per second are below slow after LineTrial, and most are still to come.
+func (t transfer) receiveUnlessSlow(ctx context.Context, slow float64) (dbfile.Contents, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var begun time.Time
+	return t.receive(ctx, requestSnapshot(t.client), func(done, total int64) {
+		if begun.IsZero() {
+			begun = time.Now()
+		}
+		took := time.Since(begun)
+		isSlow := t.LineTrial > 0 && took >= t.LineTrial && float64(done) < slow*took.Seconds()
+		if isSlow && 3*done < total {
+			cancel(errSlowLine)
+		}
+		t.progress(done, total)
+	})
+}
+
+// receive replaces what an earlier attempt has received.
+func (t transfer) receive(ctx context.Context, open openSnapshot, progress func(done, total int64)) (dbfile.Contents, error) {
+	if err := os.Remove(t.file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return dbfile.Contents{}, err
+	}
+	return receiveSnapshot(ctx, open, t.file, t.Patience, progress)
+}

@@ -1,0 +1,55 @@
+//go:build !companion
+
+package save
+
+import (
+	"context"
+	"net"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// Verbs lists the operations that save snapshots on a host.
+func Verbs() []onhost.Verb {
+	return []onhost.Verb{
+		onhost.Define("snapshot-save", saveOnHost),
+		onhost.Define("snapshot-relay", relayOnHost),
+		onhost.Define("snapshot-pages", readPagesOnHost),
+	}
+}
+
+// saveOnHost saves a snapshot on the host that this process runs on.
+func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (snaprecord.Record, error) {
+	if err := q.Source.readFiles(root); err != nil {
+		return snaprecord.Record{}, err
+	}
+	return saveSnapshot(ctx, root, q, q.Source.dialFromHost, func(int64, int64) {}, readPages)
+}
+
+// dialFromHost also tries loopback for one of the host's own addresses, since the member may listen only there.
+func (s source) dialFromHost(ctx context.Context, addr string) (net.Conn, error) {
+	var d net.Dialer
+	if s.Address != "" {
+		return d.DialContext(ctx, "tcp", s.Address)
+	}
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if host, port, serr := net.SplitHostPort(addr); err != nil && serr == nil && isOwnAddress(host) {
+		if conn, lerr := d.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", port)); lerr == nil {
+			return conn, nil
+		}
+	}
+	return conn, err
+}
+
+// readPages reads all pages of a database. A member whose own database is damaged sends a
+// snapshot with a correct checksum, and reading it may crash this process.
+func readPages(_ context.Context, q pagesRequest) (c dbfile.Contents, err error) {
+	err = c.ReadDatabase(q.File, q.Path)
+	return c, err
+}
+
+func readPagesOnHost(ctx context.Context, _ onhost.Root, q pagesRequest) (dbfile.Contents, error) {
+	return readPages(ctx, q)
+}

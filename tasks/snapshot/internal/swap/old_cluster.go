@@ -1,0 +1,61 @@
+package swap
+
+import (
+	"context"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
+	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
+)
+
+// What a swap has to know of the whole cluster that it ends.
+
+func (a swapArgs) listHosts(c engine.Cluster) []string { return lists.Without(c.Members, a.Lost...) }
+
+// precheckSwap finds omitted members before anything is stopped.
+func precheckSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) error {
+	if w.Cluster.Replaced {
+		return nil
+	}
+	return oldcluster.FindOmitted(ctx, l, a.listHosts(l.Cluster), w.Cluster).Precheck(l, a.LostMembers)
+}
+
+// judgeOmitted repeats that before the first swap of a run, since a member may have joined or started after the plan.
+func (a swapArgs) judgeOmitted(ctx context.Context, l engine.Look, hosts []world.HostEvidence) world.Verdict {
+	hasSwapped := slices.ContainsFunc(hosts, func(h world.HostEvidence) bool { return h.Ours })
+	if l.Began.IsZero() || hasSwapped {
+		return world.Verdict{}
+	}
+	return oldcluster.FindOmitted(ctx, l, a.listHosts(l.Cluster), world.Cluster{}).Judge(a.LostMembers)
+}
+
+// findLossOfSwap finds the writes since an interruption, and the v2 keys. The first swap gives up those of all hosts.
+func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) engine.Loss {
+	if consent := oldcluster.ReadConsent(l); consent != nil {
+		if loss := consent.FindLaterWrites(ctx, l, a.listUnswapped(ctx, l)); loss.Typed != "" {
+			return loss
+		}
+	}
+	if w.Cluster.Replaced {
+		return engine.Loss{}
+	}
+	return v2data.FindLoss(ctx, l, w.Cluster, a.listHosts(l.Cluster), nil)
+}
+
+func (a swapArgs) listUnswapped(ctx context.Context, l engine.Look) []string {
+	return lists.Filter(a.listHosts(l.Cluster), func(host string) bool { return !isSwappedOn(ctx, l, host) })
+}
+
+// isSwappedOn reports whether a host is seen to have the data that this run has restored.
+func isSwappedOn(ctx context.Context, l engine.Look, host string) bool {
+	r, err := l.At(ctx, host)
+	if err != nil {
+		return false
+	}
+	m, isRestored, err := provenance.ReadMarker(ctx, r, l.Cluster.On(host).DataDir)
+	return err == nil && isRestored && m.Run == l.RunID
+}

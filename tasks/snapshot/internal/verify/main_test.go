@@ -1,0 +1,10 @@
+package verify_test
+
+import (
+	"testing"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/snaptest"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/verify"
+)
+
+func TestMain(m *testing.M) { snaptest.Main(m, verify.Verbs()) }

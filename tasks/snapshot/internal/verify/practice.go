@@ -1,0 +1,58 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/snapfile"
+)
+
+// Inspect checks a snapshot on this machine, as the task type etcd_snapshot_status does, and
+// describes it. path is absolute.
+func Inspect(ctx context.Context, path string) (c dbfile.Contents, err error) {
+	err = snapfile.AsDamaged(path, onhost.Here(ctx, "snapshot-status", snapfile.StatusRequest{Path: path}, &c))
+	return c, dbfile.RequireChecksum(path, err)
+}
+
+// PracticeMember is a member of a new cluster on this machine that practises with the data of a
+// snapshot.
+type PracticeMember struct {
+	Snapshot       string          `json:"snapshot"` // its absolute path
+	Contents       dbfile.Contents `json:"contents"` // as Inspect has described it
+	Name           string          `json:"name"`
+	PeerURL        string          `json:"peer_url"`
+	InitialCluster string          `json:"initial_cluster"`
+	Token          string          `json:"token"`
+	DataDir        string          `json:"data_dir"` // it must not exist
+	Version        string          `json:"version"`  // of its etcd; "" if that accepts every snapshot
+}
+
+// Seed creates the data directory of the member. Authentication is disabled in it, since the
+// passwords are not known here, and no lease expires soon.
+func (m PracticeMember) Seed(ctx context.Context) error {
+	return onhost.Here(ctx, "snapshot-practice", m, &struct{}{})
+}
+
+// PracticeCopy is the copy of a snapshot that a cluster with credentials of its own can be restored from.
+type PracticeCopy struct {
+	Snapshot     string `json:"snapshot"`      // its absolute path, or that of a data directory
+	Unhashed     bool   `json:"unhashed"`      // it needs no checksum
+	To           string `json:"to"`            // the copy, which must not exist
+	RootPassword string `json:"root_password"` // in the copy; "" turns authentication off there
+}
+
+// Write writes the copy only if the snapshot is intact and has authentication enabled. problem says why the snapshot
+// itself would refuse the credentials of the real cluster; "" if it would not, or if the password cannot be read.
+func (c PracticeCopy) Write(ctx context.Context, real engine.Cluster) (isWritten bool, problem string, err error) {
+	var status statusAnswer
+	err = onhost.Here(ctx, "snapshot-status", snapfile.StatusRequest{Path: c.Snapshot, Unhashed: c.Unhashed, User: real.Auth.Username}, &status)
+	if err != nil || !status.Auth {
+		return false, "", ctx.Err() // the restore makes the same check, and reports its error
+	}
+	c.Snapshot = cmp.Or(status.Database, c.Snapshot)
+	err = onhost.Here(ctx, "snapshot-practice-copy", c, &struct{}{})
+	return err == nil, loginProblem(real, status), err
+}

@@ -1,0 +1,97 @@
+//go:build !companion
+
+package verify
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/authpb"
+	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/restore"
+)
+
+func seedPractice(ctx context.Context, _ onhost.Root, m PracticeMember) (done struct{}, err error) {
+	if err := restore.CheckServerFits(m.Contents.Version, m.Version); err != nil {
+		return done, err
+	}
+	if err := localdisk.CheckSpace(m.DataDir, m.Contents.Size+restore.WALSpace); err != nil {
+		return done, err
+	}
+	database, err := findInDataDir("", m.Snapshot)
+	if err != nil {
+		return done, err
+	}
+	f, err := dbfile.Open(ctx, "", cmp.Or(database, m.Snapshot), "")
+	if err != nil {
+		return done, err
+	}
+	defer f.Close()
+	err = restore.FromFile(f, etcdutl.RestoreConfig{
+		Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
+		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, SkipHashCheck: database != "",
+	})
+	if err != nil {
+		return done, err
+	}
+	return done, prepareData(filepath.Join(m.DataDir, ondisk.DatabaseFile))
+}
+
+// copyForPractice writes the copy of a snapshot that was checked.
+func copyForPractice(ctx context.Context, _ onhost.Root, c PracticeCopy) (done struct{}, err error) {
+	from, err := dbfile.Open(ctx, "", c.Snapshot, "")
+	if err != nil {
+		return done, err
+	}
+	defer from.Close()
+	if err := localdisk.CheckSpace(c.To, from.Size); err != nil {
+		return done, err
+	}
+	to, err := os.OpenFile(c.To, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return done, err
+	}
+	defer func() { err = cmp.Or(err, to.Close()) }()
+	pages := io.NewSectionReader(from, 0, from.Size-from.Size%etcddb.Sector)
+	if _, err := io.Copy(io.NewOffsetWriter(to, 0), pages); err != nil {
+		return done, err
+	}
+	db, err := bbolt.Open(c.To, 0o600, &bbolt.Options{NoSync: true, NoFreelistSync: true})
+	if err != nil {
+		return done, err
+	}
+	if err := cmp.Or(db.Update(c.setCredentials), db.Close()); err != nil {
+		return done, err
+	}
+	_, _, err = etcddb.AppendSum(to)
+	return done, err
+}
+
+func (c PracticeCopy) setCredentials(tx *bbolt.Tx) error {
+	if c.RootPassword == "" {
+		return tx.Bucket(schema.Auth.Name()).Put(schema.AuthEnabledKeyName, []byte{0})
+	}
+	hash, err := bcrypt.GenerateFromPassword([]byte(c.RootPassword), bcrypt.MinCost) // the password is random
+	if err != nil {
+		return err
+	}
+	const root = "root"
+	user, err := proto.Marshal(&authpb.User{Name: []byte(root), Password: hash, Roles: []string{root}, Options: &authpb.UserAddOptions{}})
+	if err != nil {
+		return err
+	}
+	return tx.Bucket(schema.AuthUsers.Name()).Put([]byte(root), user)
+}
