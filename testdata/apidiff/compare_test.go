@@ -89,8 +89,8 @@ func listInternalMembers(o types.Object) []string {
 	if alias == nil || !alias.Exported() {
 		return nil
 	}
-	named, _ := types.Unalias(alias.Type()).(*types.Named)
-	if named == nil || named.Obj().Pkg() == nil || !isInternal(named.Obj().Pkg().Path()) {
+	named := findInternalType(alias)
+	if named == nil {
 		return nil
 	}
 	names := []string{}
@@ -126,17 +126,32 @@ func compareAdditions(t *testing.T, additions []string) {
 
 // restoreMovedTypes gives each type that has moved to an internal package, and has left an alias, its old
 // package and name. Otherwise apidiff takes it for another type, and does not compare its fields and methods.
+// A type that has moved between internal packages gets its old package too; compareAliases compares its members.
 func restoreMovedTypes(old, now *types.Package) {
 	for _, name := range old.Scope().Names() {
 		was, _ := old.Scope().Lookup(name).(*types.TypeName)
 		is, _ := now.Scope().Lookup(name).(*types.TypeName)
-		if was == nil || was.IsAlias() || is == nil {
+		if was == nil || is == nil {
 			continue
 		}
-		if moved, ok := types.Unalias(is.Type()).(*types.Named); ok && isInternal(moved.Obj().Pkg().Path()) {
+		before, moved := findInternalType(was), findInternalType(is)
+		switch {
+		case moved == nil:
+		case !was.IsAlias():
 			*moved.Obj() = *types.NewTypeName(is.Pos(), now, name, moved)
+		case before != nil && before.Obj().Pkg().Path() != moved.Obj().Pkg().Path():
+			*moved.Obj() = *types.NewTypeName(is.Pos(), before.Obj().Pkg(), moved.Obj().Name(), moved)
 		}
 	}
+}
+
+// findInternalType returns the type of an internal package that a name stands for; nil if there is none.
+func findInternalType(name *types.TypeName) *types.Named {
+	named, _ := types.Unalias(name.Type()).(*types.Named)
+	if named == nil || named.Obj().Pkg() == nil || !isInternal(named.Obj().Pkg().Path()) {
+		return nil
+	}
+	return named
 }
 
 func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }
