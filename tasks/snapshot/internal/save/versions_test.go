@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
@@ -45,6 +46,23 @@ func hashKV(t *testing.T, c *clientv3.Client) (hash uint32, revision int64) {
 	return h.Hash, h.Header.Revision
 }
 
+// awaitStorageVersion waits until a new etcd has stored the version that etcdutl prints, which may take some seconds.
+func awaitStorageVersion(t *testing.T, c *clientv3.Client, version string) {
+	t.Helper()
+	if releases.IsBefore(version, "3.6") {
+		return
+	}
+	for ctx := snaptest.Within(t, time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		status, err := c.Status(ctx, c.Endpoints()[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if status.StorageVersion == version+".0" {
+			return
+		}
+	}
+}
+
 // TestVersions saves, checks, tries and restores a snapshot of each version of
 // etcd, and has that version's own programs judge what came of it.
 func TestVersions(t *testing.T) {
@@ -62,6 +80,7 @@ func TestVersions(t *testing.T) {
 			if _, err := c.Delete(snaptest.Within(t, time.Minute), "key/7"); err != nil {
 				t.Fatal(err)
 			}
+			awaitStorageVersion(t, c, version)
 			hash, revision := hashKV(t, c)
 
 			path := filepath.Join(dir, "backup.db")
