@@ -120,7 +120,7 @@ func (s *recorded) destroyAndRepair() {
 	s.killRecorder()
 	destroyed := time.Now()
 	for _, h := range s.box.Hosts() {
-		s.check(nil, s.box.Wreck(s.context(), h.Name))
+		s.destroyDisk(h.Name)
 	}
 	code, out := s.etcdplay(nil, "repair", "-i", s.box.Inventory(), "--yes", "--confirm", "lose what nobody can count")
 	if code != 0 || !strings.Contains(out, "at=latest") {
@@ -145,6 +145,19 @@ func (s *recorded) destroyAndRepair() {
 		if age > mostLost {
 			t.Errorf("want none older than %s", mostLost)
 		}
+	}
+}
+
+// destroyDisk leaves nothing but garbage in a member's database and WAL. Wreck alone spares most of each file, and
+// depending on the order of the pages, a salvage then recovers more than the recording has.
+func (s *recorded) destroyDisk(host string) {
+	const garbage = 4096 // bytes that Wreck has overwritten
+	s.check(nil, s.box.Wreck(s.context(), host))
+	member := filepath.Join(s.box.HostRoot(host), s.box.DataDir(), "member")
+	files, err := filepath.Glob(filepath.Join(member, "wal", "*.wal"))
+	s.check(nil, err)
+	for _, file := range append(files, filepath.Join(member, "snap", "db")) {
+		s.check(nil, os.Truncate(file, garbage))
 	}
 }
 
