@@ -1,8 +1,10 @@
 package operation
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"path"
 	"strings"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -36,6 +39,7 @@ type farLine struct {
 	begun    time.Time
 	timeline []string
 	servers  []*grpc.Server
+	stopped  []string // the hosts whose members the run has stopped, and not started again
 }
 
 // outside calls f outside the bubble. The clock stops for a goroutine that waits for a mutex.
@@ -52,11 +56,16 @@ func (l *farLine) outside(f func(context.Context)) {
 	defer done.Unlock()
 }
 
+// note adds a line to the timeline.
+func (l *farLine) note(what string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.timeline = append(l.timeline, fmt.Sprintf("%5.1f %.160q", float64(time.Since(l.begun))/float64(trip), what))
+}
+
 // travel makes one request.
 func travel[T any](l *farLine, what string, request func(context.Context) (T, error)) (answer T, err error) {
-	l.mu.Lock()
-	l.timeline = append(l.timeline, fmt.Sprintf("%5.1f %.100q", float64(time.Since(l.begun))/float64(trip), what))
-	l.mu.Unlock()
+	l.note(what)
 	time.Sleep(trip)
 	l.outside(func(ctx context.Context) { answer, err = request(ctx) })
 	return answer, err
@@ -87,17 +96,30 @@ func (farLeaser) SwapLease(_ context.Context, _, claim string) (conn.Lease, erro
 	return conn.Lease{Swapped: true, Line: claim}, nil
 }
 
-func (h farLeaser) ExchangeNotes(_ context.Context, changes map[string]string) ([]string, error) {
+func (h farLeaser) ExchangeNotes(_ context.Context, changes map[string]string) (notes []string, err error) {
 	type noteKeeper interface {
 		ExchangeNotes(context.Context, map[string]string) ([]string, error)
 	}
-	return travel(h.line, fmt.Sprint(h.spec.Name, " run notes, changes: ", len(changes)), func(ctx context.Context) ([]string, error) {
+	exchange := func(ctx context.Context) ([]string, error) {
 		host, err := h.line.real.Lease.Host(ctx, h.spec)
 		if err != nil {
 			return nil, err
 		}
 		return host.(noteKeeper).ExchangeNotes(ctx, changes)
-	})
+	}
+	what := fmt.Sprint(h.spec.Name, " run notes, changes: ", len(changes))
+	if len(changes) == 0 {
+		return travel(h.line, what, exchange)
+	}
+	// Parallel tasks wait for this write at a mutex, which stops the clock. So the trip is added to the count instead.
+	h.line.note(what)
+	h.line.outside(func(ctx context.Context) { notes, err = exchange(ctx) })
+	if h.spec.Name == "demo-etcd-1" {
+		h.line.mu.Lock()
+		defer h.line.mu.Unlock()
+		h.line.begun = h.line.begun.Add(-trip)
+	}
+	return notes, err
 }
 
 // dial connects to a server in the bubble that passes requests on to the member.
@@ -194,7 +216,20 @@ func (h farHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return h.line.dial(ctx, addr)
 }
 
+func (h farHost) Run(_ context.Context, c conn.Command) (conn.Result, error) {
+	return travel(h.line, fmt.Sprint(h.Name(), " run ", c.Argv), func(ctx context.Context) (conn.Result, error) { return h.Host.Run(ctx, c) })
+}
+
+func (h farHost) SetAttr(_ context.Context, p string, a conn.Attr, recursive bool) error {
+	return h.line.change(h.Name()+" setattr "+p, func(ctx context.Context) error { return h.Host.SetAttr(ctx, p, a, recursive) })
+}
+
 func (h farHost) WriteFile(_ context.Context, p string, f conn.File) error {
+	content, err := io.ReadAll(f.Content) // the reader may belong to the bubble
+	if err != nil {
+		return err
+	}
+	f.Content, f.Progress = bytes.NewReader(content), nil
 	return h.line.change(h.Name()+" write "+p, func(ctx context.Context) error { return h.Host.WriteFile(ctx, p, f) })
 }
 
@@ -210,23 +245,46 @@ func (h farHost) Remove(_ context.Context, p string, recursive bool) error {
 	return h.line.change(h.Name()+" remove "+p, func(ctx context.Context) error { return h.Host.Remove(ctx, p, recursive) })
 }
 
-func (h farHost) Units() conn.Units { return farUnits{h.Host.Units(), h.line} }
+func (h farHost) Units() conn.Units { return farUnits{h.Host.Units(), h.Name(), h.line} }
 
 type farUnits struct {
 	conn.Units
+	host string
 	line *farLine
 }
 
 func (u farUnits) Start(_ context.Context, unit string, wait bool) error {
-	return u.line.change("start", func(ctx context.Context) error { defer u.line.settle(); return u.Units.Start(ctx, unit, wait) })
+	return u.line.change(u.host+" start", func(ctx context.Context) error {
+		defer u.settleAfterStart()
+		return u.Units.Start(ctx, unit, wait)
+	})
+}
+
+// settleAfterStart waits for the cluster, unless other members are still stopped: their starts may need the clock.
+func (u farUnits) settleAfterStart() {
+	u.line.mu.Lock()
+	u.line.stopped = lists.Without(u.line.stopped, u.host)
+	isLast := len(u.line.stopped) == 0
+	u.line.mu.Unlock()
+	if isLast {
+		u.line.settle()
+	}
 }
 
 func (u farUnits) Restart(_ context.Context, unit string, wait bool) error {
-	return u.line.change("restart", func(ctx context.Context) error { defer u.line.settle(); return u.Units.Restart(ctx, unit, wait) })
+	return u.line.change(u.host+" restart", func(ctx context.Context) error {
+		defer u.settleAfterStart()
+		return u.Units.Restart(ctx, unit, wait)
+	})
 }
 
 func (u farUnits) Stop(_ context.Context, unit string) error {
-	return u.line.change("stop", func(ctx context.Context) error { return u.Units.Stop(ctx, unit) })
+	u.line.mu.Lock()
+	u.line.stopped = lists.AppendNew(u.line.stopped, u.host)
+	u.line.mu.Unlock()
+	return u.line.change(u.host+" stop", func(ctx context.Context) error { return u.Units.Stop(ctx, unit) })
 }
 
-func (u farUnits) Reload(context.Context) error { return u.line.change("reload", u.Units.Reload) }
+func (u farUnits) Reload(context.Context) error {
+	return u.line.change(u.host+" reload", u.Units.Reload)
+}

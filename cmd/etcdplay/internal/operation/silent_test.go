@@ -3,14 +3,12 @@ package operation
 import (
 	"context"
 	"net"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -21,15 +19,7 @@ const fullWait = int(3*time.Second/trip) + 1
 
 var onSpare = []string{"failed=demo-etcd-2", "replacement=demo-etcd-4"}
 
-func bootWithSpare(t *testing.T) *sandbox.Sandbox {
-	conntest.SkipSlow(t, "starts etcd")
-	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 3, Spares: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = box.Down(context.Background(), false) }) // its folder is removed anyway
-	return box
-}
+func bootWithSpare(t *testing.T) *sandbox.Sandbox { return bootSandbox(t, 3, 1) }
 
 func addressOfSecond(b *Binding) string {
 	return strings.TrimPrefix(b.Program.Cluster.Endpoints[1], "http://")

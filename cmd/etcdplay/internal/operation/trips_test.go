@@ -11,6 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/snapshot"
+	"go.uber.org/zap"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -20,21 +24,30 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/check"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
-func TestMain(m *testing.M) { sandboxtest.Main(m) }
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == onhost.Command {
+		os.Exit(onhost.Main(tasks.Verbs(), os.Args[2:]))
+	}
+	sandboxtest.Main(m)
+}
 
 // TestTrips counts the round trips that wait for each other, as farLine describes. With -v it prints them all.
 // Nothing is remembered at first, so check and the plans also read how etcd is installed.
 func TestTrips(t *testing.T) {
 	conntest.SkipSlow(t, "starts etcd")
-	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 3})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = box.Down(context.Background(), false) }) // its folder is removed anyway
+	t.Run("members", countMemberJobs)
+	t.Run("restore", restoreCase{members: 3}.count)
+	t.Run("restore of five", restoreCase{members: 5}.count)
+	t.Run("restore of stopped members", restoreCase{members: 3, isDown: true}.count)
+}
 
+func countMemberJobs(t *testing.T) {
+	box := bootSandbox(t, 3, 0)
 	b, line := bindFar(t, box, "rolling-restart")
 	countTrips(t, "check", line, func(t *testing.T, env runs.Env, count func(string, int)) {
 		c := b.Program.Cluster
@@ -45,15 +58,80 @@ func TestTrips(t *testing.T) {
 		count("check", 12) // four measure the speed; one looks for unused data, because this cluster has no keys
 	})
 	countTrips(t, "restart", line, planAndRun(b, 21, 42))
-	failed, err := box.Host(t.Context(), "demo-etcd-2")
-	if err == nil {
-		err = failed.Units().Stop(t.Context(), box.Unit())
-	}
+	stopMembers(t, box, "demo-etcd-2")
+	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
+	countTrips(t, "replace", line, planAndRun(b, 20, 85))
+}
+
+func bootSandbox(t *testing.T, members, spares int) *sandbox.Sandbox {
+	conntest.SkipSlow(t, "starts etcd")
+	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: members, Spares: spares})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
-	countTrips(t, "replace", line, planAndRun(b, 20, 85))
+	t.Cleanup(func() { _ = box.Down(context.Background(), false) }) // its folder is removed anyway
+	return box
+}
+
+func stopMembers(t *testing.T, box *sandbox.Sandbox, hosts ...string) {
+	for _, name := range hosts {
+		host, err := box.Host(t.Context(), name)
+		if err == nil {
+			err = host.Units().Stop(t.Context(), box.Unit())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// restoreCase replaces a cluster with a snapshot on this machine.
+type restoreCase struct {
+	members int
+	isDown  bool // then the version is not known, so the data is searched for v2 keys
+}
+
+// count has the same limits for any number of hosts.
+func (c restoreCase) count(t *testing.T) {
+	const mostOfPlan, mostOfRun, mostOfOutage = 40, 150, 75
+	box := bootSandbox(t, c.members, 0)
+	b, line := bindFar(t, box, "restore-v3", "snapshot="+saveSnapshot(t, box), "even_if_healthy=true")
+	line.settle()
+	if c.isDown {
+		line.stopped = slices.Clone(b.Program.Cluster.Members)
+		stopMembers(t, box, line.stopped...)
+	}
+	countInBubble(t, line, func(t *testing.T, env runs.Env, count func(string, int)) {
+		var halted, formed time.Time
+		env.Ask = func(_ context.Context, q runs.Question) (string, bool, error) { return q.Typed, true, nil }
+		env.Emit = func(e runs.Event) {
+			if e.Kind == runs.TaskEnd && e.Status != runs.Skipped {
+				line.note("end of " + e.Address)
+			}
+			if halted.IsZero() && strings.HasPrefix(e.Address, "task.halt[") {
+				halted = time.Now()
+			}
+			if e.Address == "task.formed" {
+				formed = time.Now()
+			}
+		}
+		planAndRun(b, mostOfPlan, mostOfRun)(t, env, count)
+		got := int(formed.Sub(halted).Round(trip) / trip)
+		t.Logf("the outage: got %d trips", got)
+		if got <= 0 || got > mostOfOutage {
+			t.Errorf("from the stop to the healthy cluster: got %d trips, want at most %d", got, mostOfOutage)
+		}
+	})
+}
+
+// saveSnapshot returns the path of a new snapshot.
+func saveSnapshot(t *testing.T, box *sandbox.Sandbox) string {
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	config := clientv3.Config{Endpoints: []string{box.Hosts()[0].ClientURL()}, Logger: zap.NewNop()}
+	if _, err := snapshot.SaveWithVersion(t.Context(), zap.NewNop(), config, file); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 // noteTrips is what the run note may cost: one trip before the first change, and one at the end.
@@ -79,17 +157,21 @@ func planAndRun(b *Binding, mostOfPlan, mostOfRun int) counted {
 			return first.(conn.Host), err
 		}
 		plan, err := runs.MakePlan(t.Context(), b.Program, planning)
-		if err != nil || len(plan.Failed) > 0 {
-			t.Fatal("plan:", err, plan)
+		if err != nil {
+			t.Fatal("plan:", err)
+		}
+		if len(plan.Failed) > 0 {
+			t.Fatal("plan:", plan.Failed)
 		}
 		count("the plan of "+b.Program.Name, mostOfPlan)
 		if end := runs.Run(t.Context(), b.Program, env, plan, runs.RunOptions{StateDir: env.StateDir}); end.Err != nil {
 			t.Fatal("run:", end.Err)
 		}
 		count("the run of "+b.Program.Name, mostOfRun)
+		voters := len(b.Program.Cluster.Members)
 		notes := runs.ReadNotes(t.Context(), b.Program, env)
-		if !slices.ContainsFunc(notes, func(n runs.Note) bool { return n.RunID == b.Identity.ID && n.End == "ok" && len(n.Voters) == 3 }) {
-			t.Errorf("got the notes %+v, want that of this run, with its end and three voters", notes)
+		if !slices.ContainsFunc(notes, func(n runs.Note) bool { return n.RunID == b.Identity.ID && n.End == "ok" && len(n.Voters) == voters }) {
+			t.Errorf("got the notes %+v, want that of this run, with its end and %d voters", notes, voters)
 		}
 		count("reading the notes", 1)
 	}
