@@ -93,7 +93,9 @@ func CheckVisible(ctx context.Context, l engine.Look, host string, temporary []s
 // relay makes the connection. It asks only if some host has prohibited a connection before, so other sites lose no time.
 func CheckForwarding(ctx context.Context, l engine.Look, target string) error {
 	u, err := url.Parse(target)
-	if err != nil || u.Host == "" || l.Host == nil || l.AtNow == nil || !Of(l).hasProhibition.Load() {
+	hasTarget := err == nil && u.Host != ""
+	canAskHost := l.Host != nil && l.AtNow != nil
+	if !hasTarget || !canAskHost || !Of(l).hasProhibition.Load() {
 		return nil
 	}
 	spec := Of(l).findSpec(func(s engine.HostSpec) bool { return s.Name == l.Host.Name() })
