@@ -32,7 +32,7 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		Name: s.Name, Doc: s.Doc, Effect: s.Effect, Where: s.Where, Role: s.Role,
 		Retryable: s.Retryable, Timeout: s.Timeout, Volatile: s.Volatile, Opaque: s.Opaque, Surveyed: s.Surveyed, Thorough: s.Thorough, Adapts: s.Adapts, Writes: s.Writes, Sets: s.Sets,
 		Independent: s.Independent, KeepsMembers: s.KeepsMembers, SeesPlan: s.SeesPlan, Aside: s.Aside, Purpose: s.Purpose, Remedy: s.Remedy,
-		Example: s.Example, EffectVaries: s.EffectOf != nil, Declares: s.Declares,
+		Example: s.Example, EffectVaries: s.EffectOf != nil, Declares: s.Declares, Together: s.Together,
 	}
 	t.Timeout = cmp.Or(t.Timeout, time.Minute)
 	var err error

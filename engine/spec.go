@@ -53,6 +53,8 @@ type Spec[A, S, R any] struct {
 	Writes    []string // the arguments that together name the one file that it writes, if it does
 	Sets      []string // the arguments that together name what it brings into a state; with Gone
 	Declares  []string // the arguments that together name what it declares in the cluster's data; see Type
+	// Together says that parallel rounds change nothing until all have passed their guards; see Type.
+	Together bool
 	// Independent says that the type changes nothing of the cluster; see Type.
 	Independent bool
 	// KeepsMembers says that no member joins, leaves, starts or stops; see Type.

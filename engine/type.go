@@ -151,6 +151,9 @@ type Type struct {
 	// KeepsMembers says that the type changes the cluster, and leaves its members as they are: none
 	// joins, leaves, starts or stops.
 	KeepsMembers bool
+	// Together says that no round of a task makes its change until all rounds have passed their guards. A refusal on one
+	// host then leaves all hosts unchanged. This applies only to a task that runs on all its hosts at once.
+	Together bool
 	// Thorough types read files of any size in Settle, which then may take as long as
 	// the task. For all others Settle has three minutes.
 	Thorough bool

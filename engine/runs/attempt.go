@@ -101,6 +101,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 			return cty.NilVal, err
 		}
 	}
+	questions := x.lossQuestions.Load()
 	surveyed := make(chan struct{})
 	go func() { // beside the observation of the host: the guard has both
 		defer close(surveyed)
@@ -150,8 +151,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if isOutdated, err := x.awaitCommands(ctx, takesOver); err != nil {
 		return cty.NilVal, err
 	} else if isOutdated {
-		look.Quiet = x.endQuiet()
-		return x.makeChange(ctx, host, look)
+		return x.observeAgain(ctx, host, look)
 	}
 	if isDone, err := x.confirmSecondRun(ctx); err != nil {
 		return cty.NilVal, err
@@ -168,13 +168,11 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 			return cty.NilVal, err
 		}
 	}
-	hasAsked, err := x.checkLoss(ctx, look)
-	if err != nil {
+	if err := x.checkLoss(ctx, look); err != nil {
 		return cty.NilVal, err
 	}
-	if hasAsked { // so the observation is out of date
-		look.Quiet = x.endQuiet()
-		return x.makeChange(ctx, host, look)
+	if x.lossQuestions.Load() != questions { // this round or another one has asked, so the observation is out of date
+		return x.observeAgain(ctx, host, look)
 	}
 	verdict, budget, err := x.checkGuard(ctx, state)
 	if err == nil {
@@ -187,6 +185,12 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	wakes := x.suspensions.countNow()
+	if err := x.awaitGuards(ctx); err != nil {
+		return cty.NilVal, err
+	}
+	if x.lossQuestions.Load() != questions {
+		return x.observeAgain(ctx, host, look)
+	}
 	if err := x.refuseForeignMember(ctx, look); err != nil { // the guard may have waited
 		return cty.NilVal, err
 	}
@@ -214,14 +218,19 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		if err := x.recordFailure(history.EffectNone, errors.New("the process was suspended before the change was started"), nil); err != nil {
 			return cty.NilVal, err
 		}
-		look.Quiet = x.endQuiet()
-		return x.makeChange(ctx, host, look)
+		return x.observeAgain(ctx, host, look)
 	}
 	hands := engine.Hands{Look: look, Host: host, Stop: x.stopped(), Afterwards: x.postpone}
 	hands.Guard = func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }
 	results, err := x.applyAndVerify(ctx, hands, state, planned)
 	x.unmarkMemberStopping(err)
 	return results, err
+}
+
+// observeAgain begins makeChange anew, because its observation is out of date.
+func (x *taskRun) observeAgain(ctx context.Context, host conn.Host, look engine.Look) (cty.Value, error) {
+	look.Quiet = x.endQuiet()
+	return x.makeChange(ctx, host, look)
 }
 
 // applyAndVerify makes the change and checks its result on the live system.

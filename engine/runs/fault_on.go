@@ -17,6 +17,7 @@ import (
 // ETCDPLAY_STOP_AT=n stops it there by SIGSTOP, as a machine that goes to sleep;
 // ETCDPLAY_KILL_COUNT=FILE gets a line with the name of each point reached.
 // With ETCDPLAY_KILL_MATCH=REGEXP, only the points whose names match count.
+// With ETCDPLAY_HOLD_MATCH=REGEXP, a round stays at a matching point until another round kills the run.
 //
 // For every task with an effect they are P1 before the intent is written, P2 in
 // the middle of writing it, P3 when it is on disk and nothing sent, P4 when
@@ -31,6 +32,9 @@ var points struct {
 func killPoint(name string) { tearPoint(name, func() {}) }
 
 func tearPoint(name string, tear func()) {
+	if held := os.Getenv("ETCDPLAY_HOLD_MATCH"); held != "" && regexp.MustCompile(held).MatchString(name) {
+		select {}
+	}
 	if !regexp.MustCompile(os.Getenv("ETCDPLAY_KILL_MATCH")).MatchString(name) {
 		return
 	}

@@ -94,7 +94,7 @@ func (x *taskRun) checkHooks(v world.Verdict) error {
 	host := evaluate.FindInterrupted(x.runner.program, &x.world.Cluster, x.host, v)
 	x.mu.Unlock()
 	if x.hooks.begun.Load() && (host == "" || slices.Contains(x.holds, host)) {
-		x.round.finishHooks(nil)
+		x.round.arrive(nil)
 		return nil
 	}
 	return &hooksDue{host}
@@ -109,7 +109,7 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 		return x.withTimeout(ctx)
 	}
 	x.round = x.hooks.rounds.join(x.prefix + x.t.Name)
-	defer x.round.finishHooks(nil)
+	defer x.round.arrive(nil)
 	defer x.releaseMembers()
 	for {
 		v, err := x.withTimeout(ctx)
@@ -119,7 +119,7 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 		}
 		x.changed = false
 		err = x.beginHooks(ctx, due.host)
-		x.round.finishHooks(err)
+		x.round.arrive(err)
 		if err == nil {
 			err = x.round.awaitOthers(ctx)
 		}

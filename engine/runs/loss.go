@@ -6,43 +6,64 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
 )
 
 // LaterWritesPrefix begins the confirmation for writes that a cluster has accepted while a run was interrupted.
 const LaterWritesPrefix = history.LaterWritesPrefix
 
-// confirmLoss has the operator accept a loss, unless that was done in this run already.
-func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) (hasAsked bool, err error) {
+// confirmLoss has the operator accept a loss, unless that was done in this run already. Parallel rounds ask only once,
+// also if the operator declines.
+func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
 	r.confirming.Lock()
 	defer r.confirming.Unlock()
 	r.mu.Lock()
 	mustConfirm := r.past.MustConfirm(loss)
 	r.mu.Unlock()
 	if !mustConfirm {
-		return false, nil
+		return nil
 	}
+	if r.declined.typed == loss.Typed {
+		return r.declined.err
+	}
+	defer r.lossQuestions.Add(1)
+	err := r.askAboutLoss(ctx, loss)
+	if err != nil {
+		r.declined = declinedLoss{typed: loss.Typed, err: err}
+	}
+	return err
+}
+
+// declinedLoss is a confirmation that this process has asked for in vain.
+type declinedLoss struct {
+	typed string
+	err   error
+}
+
+func (r *runner) askAboutLoss(ctx context.Context, loss engine.Loss) error {
 	key := history.LossKey(loss)
 	q := Question{Address: "the loss of " + loss.What, Text: r.scrub.String("The cluster loses " + loss.What + ". " + loss.Detail), Typed: loss.Typed}
 	answer, err := r.askOperator(ctx, key, q)
 	if err != nil {
-		return true, err
+		return err
 	}
 	if !answer.Yes {
-		return true, fmt.Errorf("%w: %s did not type %q", ErrInterrupted, answer.By, loss.Typed)
+		return fmt.Errorf("%w: %s did not type %q", ErrInterrupted, answer.By, loss.Typed)
 	}
 	r.mu.Lock()
 	r.past.Answers[key] = answer
 	r.mu.Unlock()
-	return true, r.recordOverride(fmt.Sprintf("%s: %q was typed", q.Address, loss.Typed))
+	return r.recordOverride(fmt.Sprintf("%s: %q was typed", q.Address, loss.Typed))
 }
 
 // checkLoss asks about a loss that the plan could not foresee, such as that of keys which were written since.
-func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) (hasAsked bool, err error) {
+func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) error {
 	if !x.t.Type.MayLose() {
-		return false, nil
+		return nil
 	}
 	x.mu.Lock()
 	model := x.world.Clone()
 	x.mu.Unlock()
+	defer observe.BeginOnHosts(&look, observe.LossOf(x.t.Type), observe.ForRun)()
 	return x.confirmLoss(ctx, x.t.Type.Loses(ctx, look, x.plain, model))
 }

@@ -31,8 +31,7 @@ func describeIntent(c engine.Cluster, entries []Entry) *lease.Intent {
 			continue
 		}
 		isChange := e.Effect == engine.Change || e.Effect == engine.Destroy
-		hasUnknownRounds := strings.HasSuffix(e.Address, "[*]")
-		if hasUnknownRounds && (isChange || e.Kind == CallEntry) {
+		if evaluate.IsUnknownLoop(e.Address) && (isChange || e.Kind == CallEntry) {
 			in.IsPartial = true
 		}
 		if !isChange {

@@ -63,6 +63,7 @@ func (x *taskRun) observe(ctx context.Context, look engine.Look) (engine.State, 
 		defer o.End()
 		look.Host = o
 	}
+	defer observe.BeginOnHosts(&look, x.t.Type.Name, observe.ForRun)()
 	return x.t.Type.Observe(ctx, look, x.plain)
 }
 

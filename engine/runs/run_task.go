@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -32,7 +31,7 @@ func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Pla
 	case !known:
 		return p.failTask(t, place, p.explainUnknown("the list that the task loops over", t.OnEach, t.ForEach))
 	case !t.Looping():
-		v, err := p.runOrRestore(ctx, t, rs[0], place, nil)
+		v, err := p.newTaskRun(t, rs[0].Address, place, rs[0].Scope).runOrRestore(ctx)
 		s.Tasks[t.Name] = v
 		return err
 	}
@@ -52,70 +51,12 @@ func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Pla
 		}
 		width = max(1, int(n))
 	}
+	if p.env.Scenario && t.Type.Together { // a fault that the scenario injects must always leave the same hosts changed
+		width = 1
+	}
 	results, err := p.runRounds(ctx, t, rs, place, width)
 	s.Tasks[t.Name] = evaluate.LoopResults(t, keys, results)
 	return err
-}
-
-// runRounds runs the rounds, width at a time. After a failure no further one is begun, and
-// running ones are notified and waited for; with keep_going, only after one that concerns all.
-// The error is that of the first round, in order, that did not fail as a consequence of another.
-func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.Round, place engine.Place, width int) (map[string]cty.Value, error) {
-	values, errs := make([]cty.Value, len(rs)), make([]error, len(rs))
-	var wg sync.WaitGroup
-	others, failed := context.WithCancel(context.Background())
-	defer failed()
-	slots := make(chan struct{}, width)
-	for i, r := range rs {
-		slots <- struct{}{}
-		quit := others.Err() != nil
-		if !quit && place == engine.InPhase && !p.past.IsDone(r.Address) {
-			switch {
-			case p.closes() && !p.hasBegun(r.Address):
-				errs[i] = errAborted
-			case p.stopping():
-				errs[i] = ErrInterrupted
-			}
-			quit = errs[i] != nil
-		}
-		if quit {
-			break
-		}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			values[i], errs[i] = p.runOrRestore(ctx, t, r, place, others.Done())
-			if errs[i] != nil && !(t.KeepGoing && concernsRoundAlone(errs[i])) {
-				failed()
-			}
-		})
-	}
-	wg.Wait()
-	results := map[string]cty.Value{}
-	var first error
-	for i, r := range rs {
-		if values[i] == cty.NilVal {
-			values[i] = evaluate.NullResults(t, Skipped)
-		}
-		results[r.Key] = values[i]
-		if first == nil || (errs[i] != nil && isConsequence(first) && !isConsequence(errs[i])) {
-			first = errs[i]
-		}
-	}
-	return results, first
-}
-
-// concernsRoundAlone reports whether the other rounds may still be run after err.
-func concernsRoundAlone(err error) bool {
-	switch ExitCode(err) {
-	case ExitState, ExitLocked, ExitInterrupted:
-		return false
-	}
-	return driftFindings(err) == nil && !errors.Is(err, errAborted) && !errors.Is(err, errGone)
-}
-
-// isConsequence reports whether a round failed only because another one did.
-func isConsequence(err error) bool {
-	return errors.Is(err, errGone) || errors.Is(err, engine.ErrOthers)
 }
 
 // failTask reports the error of a task whose rounds could not be determined.
@@ -124,25 +65,22 @@ func (p *runPhase) failTask(t *engine.Task, place engine.Place, err error) error
 	return x.reportFailure(err)
 }
 
-// runOrRestore runs one round, or takes its results from the journal. others is closed when
-// another round fails. The results, with their status, are never cty.NilVal.
-func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, others <-chan struct{}) (cty.Value, error) {
-	x := p.newTaskRun(t, r.Address, place, r.Scope)
-	x.others = others
+// runOrRestore runs one round, or takes its results from the journal. The results, with their status, are never cty.NilVal.
+func (x *taskRun) runOrRestore(ctx context.Context) (cty.Value, error) {
 	v, err := x.runCatching(ctx)
 	switch {
 	case err == nil:
 		x.endHooksOfServing(ctx)
 		return v, nil
 	case errors.Is(err, errAnotherRun):
-		return evaluate.NullResults(t, Skipped), x.skipTask()
+		return evaluate.NullResults(x.t, Skipped), x.skipTask()
 	}
 	if !errors.Is(err, errAborted) && !errors.Is(err, errGone) && driftFindings(err) == nil {
 		err = x.reportFailure(err)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.past.FailedResults(t, x.address), err
+	return x.past.FailedResults(x.t, x.address), err
 }
 
 // reportFailure makes err the error of the task and reports it. The error of a task in a
@@ -184,6 +122,7 @@ type taskRun struct {
 	holds   []string          // the hosts whose hooks have begun for it
 	message string            // see history.DoneLine
 	round   *groupedRound     // nil if it runs no hooks
+	guarded *groupedRound     // nil unless it waits for the guards of the other rounds
 
 	runsAgain      bool // it is a command that has taken effect, and the operator has it run out of order for its output
 	mayRepeat      bool // see confirmSecondRun

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -52,8 +53,10 @@ type runner struct {
 	skipsHooks       bool
 	hooks            hookRuns
 	notes            runNotes
-	confirming       sync.Mutex // the rounds of a parallel task ask about a loss only once
-	first            sync.Map   // by address, the *observe.Observation that was begun before its task; nil once the task has begun
+	confirming       sync.Mutex   // the rounds of a parallel task ask about a loss only once
+	declined         declinedLoss // guarded by confirming
+	lossQuestions    atomic.Int32 // how many were asked; each makes earlier observations out of date
+	first            sync.Map     // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
 	assumed sync.Map // the addresses for which Env.AssumeDone has been used
 	answers []string // the flags that repeat the operator's decisions on commands and results; guarded by confirming
@@ -249,7 +252,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 	w := runWalk{runner: r, program: r.program}
 	s := evaluate.NewScope(r.env.Identity)
 	for _, loss := range r.past.Head.Losses {
-		if _, err := r.confirmLoss(ctx, loss); err != nil {
+		if err := r.confirmLoss(ctx, loss); err != nil {
 			return r.finish(nil, err)
 		}
 	}

@@ -78,3 +78,6 @@ func ListRepeated(ph *engine.Phase, prefix string) (addresses []string) {
 func ListRemembered(ph *engine.Phase, prefix string) []string {
 	return ListRepeated(&engine.Phase{Tasks: ph.Tasks}, prefix)
 }
+
+// IsUnknownLoop reports whether the address stands for all rounds of a loop whose list only the run knows.
+func IsUnknownLoop(address string) bool { return strings.HasSuffix(address, "[*]") }

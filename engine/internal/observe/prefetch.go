@@ -116,9 +116,12 @@ func Begin(kept *engine.Kept, host conn.Reader, address string, purpose Purpose)
 // End notes what the task has asked for.
 func (o *Observation) End() {
 	o.asking.Wait()
-	if o.purpose == ForVerify {
-		return
+	if o.purpose != ForVerify {
+		o.noteQuestions()
 	}
+}
+
+func (o *Observation) noteQuestions() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.earlier.calls.Store(o.task, o.calls[:min(len(o.calls), mostCalls)])

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
 )
 
 // planLoss asks the task's type what the cluster would lose.
@@ -24,7 +25,9 @@ func (w *planWalk) planLoss(ctx context.Context, t *engine.Task, e *Entry, s *en
 			host = planned.Reader
 		}
 	}
-	e.loss = t.Type.Loses(ctx, w.env.NewLook(w.program, host), args, w.world)
+	look := w.env.NewLook(w.program, host)
+	defer observe.BeginOnHosts(&look, observe.LossOf(t.Type), observe.ForPlan)()
+	e.loss = t.Type.Loses(ctx, look, args, w.world)
 }
 
 // planDoubtfulLoss is planLoss for a task that would fail in the present state. A resumed run may still come to it, for

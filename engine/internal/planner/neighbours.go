@@ -18,18 +18,13 @@ type NeighbourGuard = func(ctx context.Context, l engine.Look, c world.Cluster, 
 // planNeighbours refuses a change that would hit another cluster on the same host. It comes before the type's own guard,
 // whose advice would be about the wrong unit.
 func (w *planWalk) planNeighbours(ctx context.Context, t *engine.Task, e *Entry, args cty.Value, planned engine.Planned) error {
-	spec, isKnown := evaluate.FindHost(w.program, e.Host)
-	if w.env.GuardNeighbours == nil || !isKnown || t.Type.Independent {
+	look, isGuarded := w.lookForNeighbours(ctx, t, e.Host)
+	if !isGuarded {
 		return nil
 	}
-	host, err := w.host(ctx, spec)
-	if err != nil {
-		return nil // the observation of a task reports it, and the run asks the guard again
-	}
-	look := w.newLook(host.Reader)
 	look.Warn = func(summary, detail string) { w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}}) }
 	units, paths := evaluate.ListTargets(t.Type, args, look.Cluster, planned)
-	err = w.env.GuardNeighbours(ctx, look, w.plan.Cluster, t.Type, units, paths)
+	err := w.env.GuardNeighbours(ctx, look, w.plan.Cluster, t.Type, units, paths)
 	if refusal, isRefused := errors.AsType[*world.Refusal](err); isRefused {
 		return w.refuseChange(t, e, refusal.Failed...)
 	}
@@ -37,4 +32,25 @@ func (w *planWalk) planNeighbours(ctx context.Context, t *engine.Task, e *Entry,
 		return w.failObservation(t, e, err)
 	}
 	return nil
+}
+
+// readNeighbours lets the guard read a host ahead of planNeighbours. It may run for several hosts at once.
+func (w *planWalk) readNeighbours(ctx context.Context, t *engine.Task, host string) {
+	if look, isGuarded := w.lookForNeighbours(ctx, t, host); isGuarded {
+		look.Warn = func(string, string) {}
+		_ = w.env.GuardNeighbours(ctx, look, w.plan.Cluster, t.Type, nil, nil) // planNeighbours reports what it finds
+	}
+}
+
+// lookForNeighbours returns the access of the guard, unless the guard is not asked for this task and host.
+func (w *planWalk) lookForNeighbours(ctx context.Context, t *engine.Task, name string) (look engine.Look, isGuarded bool) {
+	spec, isKnown := evaluate.FindHost(w.program, name)
+	if w.env.GuardNeighbours == nil || !isKnown || t.Type.Independent {
+		return look, false
+	}
+	host, err := w.host(ctx, spec)
+	if err != nil {
+		return look, false // the observation of a task reports it, and the run asks the guard again
+	}
+	return w.newLook(host.Reader), true
 }

@@ -73,6 +73,7 @@ func (w *planWalk) prepareObservation(t *engine.Task, e *Entry, s *engine.Scope)
 			}
 			return w.host(ctx, spec)
 		}
+		defer observe.BeginOnHosts(&l, t.Type.Name, observe.ForPlan)()
 		state, err := w.observeWithin(ctx, t, e, clock, l)
 		if e.Host == "" && errors.Is(err, conn.ErrUnreachable) {
 			w.rememberUnreachable("", err)
@@ -111,9 +112,13 @@ func (w *planWalk) reportIfSlow(e *Entry, l *engine.Look) (end func()) {
 // observeTogether reads the states for the rounds of a loop over hosts, as many at once as the run
 // will. The rounds are then planned one after the other. It leaves out what cannot be read now;
 // planRound finds the reason.
+//
+// A change is observed here only if all its rounds run at once. Otherwise a round has to see the changes of those before it.
 func (w *planWalk) observeTogether(ctx context.Context, t *engine.Task, rs []evaluate.Round, s *engine.Scope, place engine.Place) {
 	width := parallelRounds(t, s)
-	if width < 2 || len(rs) < 2 || t.Type.Effect != engine.Read || w.changed || w.resumed != nil {
+	isParallel := width > 1 && len(rs) > 1
+	seesOtherRounds := t.Type.Effect != engine.Read && width < len(rs)
+	if !isParallel || seesOtherRounds || t.Type.Role != engine.Plain || w.resumed != nil {
 		return
 	}
 	slots := make(chan struct{}, width)
@@ -124,6 +129,9 @@ func (w *planWalk) observeTogether(ctx context.Context, t *engine.Task, rs []eva
 		read, certain := w.prepareCertain(t, e, r.Scope)
 		if !certain {
 			continue
+		}
+		if e.Effect != engine.Read {
+			all.Go(func() { w.readNeighbours(ctx, t, e.Host) })
 		}
 		var state engine.State
 		var err error
@@ -155,7 +163,13 @@ func (w *planWalk) prepareCertain(t *engine.Task, e *Entry, s *engine.Scope) (ob
 	if ds.HasErrors() || !args.IsWhollyKnown() || t.Type.Check(args) != nil || w.env.Containment.WhyLeftOut(w.program, t.Type, host, args) != "" {
 		return nil, false
 	}
-	e.Host, e.Args = host, args
+	if _, ds := evaluate.Conditions(t, t.Pre, "", e.Address, s); ds.HasErrors() {
+		return nil, false
+	}
+	e.Host, e.Args, e.Effect = host, args, t.Type.EffectOf(args)
+	if w.isImagined(t, e) || evaluate.IsHook(e.Address) {
+		return nil, false
+	}
 	read, ds := w.prepareObservation(t, e, s)
 	return read, !ds.HasErrors()
 }

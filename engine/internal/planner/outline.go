@@ -29,11 +29,9 @@ func (e *Entry) hasOutlinedChanges() bool { return e.Outline != nil && len(e.Out
 // hasOutlinedBudget reports whether the entry affects voters in a way that only its outline states.
 func (e *Entry) hasOutlinedBudget() bool { return e.Outline != nil && e.Outline.Lowest != nil }
 
-func isUnknownLoop(e *Entry) bool { return strings.HasSuffix(e.Address, "[*]") }
-
 // needsOutline reports whether the entry may change more than it states.
 func needsOutline(e *Entry) bool {
-	if isUnknownLoop(e) {
+	if evaluate.IsUnknownLoop(e.Address) {
 		return e.Needed || e.Kind == CallEntry
 	}
 	return e.lacksBudget || e.lacksTarget
@@ -61,7 +59,7 @@ func (m *planner) planOutlines() {
 	}
 	for _, e := range entries {
 		addsToPlan := slices.ContainsFunc(forecasts, func(f *forecast) bool { return f.corrects[e] })
-		if !needsOutline(e) || !(isUnknownLoop(e) || addsToPlan) {
+		if !needsOutline(e) || !(evaluate.IsUnknownLoop(e.Address) || addsToPlan) {
 			continue
 		}
 		e.Outline = mergeOutlines(lists.Map(forecasts, func(f *forecast) *Outline { return f.outlineOf(e) }))

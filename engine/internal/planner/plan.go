@@ -61,7 +61,9 @@ func (p *Plan) ChangesSomething() bool {
 // nothing has to be changed now.
 func (p *Plan) MayChange() bool {
 	return slices.ContainsFunc(p.Entries, func(e Entry) bool {
-		return (e.Kind == TaskEntry && e.Open) || (e.mayChange() && !e.Closes) || e.hasOutlinedChanges()
+		isOpenTask := e.Kind == TaskEntry && e.Open
+		isNewChange := e.mayChange() && !e.Closes
+		return isOpenTask || isNewChange || e.hasOutlinedChanges()
 	})
 }
 

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -36,17 +37,23 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 		w.plan.Notes = append(w.plan.Notes, asWarning(d))
 	}
 	w.observeTogether(ctx, t, rs, s, place)
+	defer clear(w.observed)
 	results := map[string]cty.Value{}
 	var keys []string
 	outer, width := w.alongside, parallelRounds(t, s)
 	defer func() { w.alongside = outer }()
 	var firsts []int // the first entry of each round
+	isClosed := false
 	for i, r := range rs {
 		firsts = append(firsts, len(w.plan.Entries))
 		if width > 1 {
 			w.alongside = slices.Concat(outer, listStopped(w.plan.Entries[firsts[max(i+1-width, 0)]:]))
 		}
 		v, err := w.planRound(ctx, t, r, place, perhaps)
+		if errors.Is(err, errClosed) && width > 1 { // a later round may have begun
+			isClosed = true
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -55,6 +62,9 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 			return nil
 		}
 		keys, results[r.Key] = append(keys, r.Key), v
+	}
+	if isClosed {
+		return errClosed
 	}
 	s.Tasks[t.Name] = evaluate.LoopResults(t, keys, results)
 	return nil

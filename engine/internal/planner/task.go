@@ -156,8 +156,7 @@ func (w *planWalk) recallEarlierChange(t *engine.Task, e *Entry, state engine.St
 // observe reads the present state: from the live host as long as no change is planned, and
 // after that through planReader. A state that is not Known is known only during the run.
 func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, hostKnown bool) (engine.State, error) {
-	asksModel := e.Effect == engine.Read && !t.Type.SeesPlan
-	imagined := w.changed && (e.Host == "" || asksModel)
+	imagined := w.isImagined(t, e)
 	if !args.IsWhollyKnown() || !hostKnown || evaluate.IsHook(e.Address) {
 		return engine.State{}, nil
 	}
@@ -184,6 +183,12 @@ func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *eng
 		return engine.State{}, w.failObservation(t, e, err)
 	}
 	return state, nil
+}
+
+// isImagined reports whether the changes that are planned so far may alter what the entry's task would observe.
+func (w *planWalk) isImagined(t *engine.Task, e *Entry) bool {
+	asksModel := e.Effect == engine.Read && !t.Type.SeesPlan
+	return w.changed && (e.Host == "" || asksModel)
 }
 
 // failObservation turns an error of observe into a finding that stops the plan. In a part that

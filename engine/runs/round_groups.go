@@ -1,0 +1,104 @@
+package runs
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// Rounds of a task that run at the same time make their changes only when the before tasks of all have
+// succeeded. Otherwise a restore would stop two members, and then fail for the hook of the third. The rounds of a
+// type that is Together wait for each other once more, behind their guards.
+
+// roundGroups has, by the address of their task, the rounds that have not come to their change.
+type roundGroups struct {
+	mu   sync.Mutex
+	open map[string]*roundGroup
+}
+
+type roundGroup struct {
+	unready int
+	ready   chan struct{} // closed when unready is zero
+	err     error         // of the first round that has failed
+}
+
+// groupedRound is one round in its group.
+type groupedRound struct {
+	groups     *roundGroups
+	task       string
+	group      *roundGroup
+	hasArrived bool
+}
+
+func (gs *roundGroups) join(task string) *groupedRound {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if gs.open == nil {
+		gs.open = map[string]*roundGroup{}
+	}
+	if gs.open[task] == nil {
+		gs.open[task] = &roundGroup{ready: make(chan struct{})}
+	}
+	gs.open[task].unready++
+	return &groupedRound{groups: gs, task: task, group: gs.open[task]}
+}
+
+// arrive says that the others need not wait for this round any more. err is why it makes no change.
+// Only the first call counts, and r may be nil.
+func (r *groupedRound) arrive(err error) {
+	if r == nil {
+		return
+	}
+	r.groups.mu.Lock()
+	defer r.groups.mu.Unlock()
+	if r.hasArrived {
+		return
+	}
+	r.hasArrived = true
+	if r.group.err == nil {
+		r.group.err = err
+	}
+	r.group.unready--
+	if r.group.unready == 0 {
+		delete(r.groups.open, r.task)
+		close(r.group.ready)
+	}
+}
+
+// awaitOthers waits until all rounds of the group have arrived, and returns the first error.
+func (r *groupedRound) awaitOthers(ctx context.Context) error {
+	select {
+	case <-r.group.ready:
+		return r.group.err
+	case <-ctx.Done():
+		return ErrInterrupted
+	}
+}
+
+// groupGuards returns a place in one group for each of a task's rounds. All are nil if the rounds do not wait for each
+// other's guards.
+func groupGuards(t *engine.Task, rounds, width int) []*groupedRound {
+	all := make([]*groupedRound, rounds)
+	if !t.Type.Together || t.KeepGoing || width < rounds {
+		return all
+	}
+	groups := &roundGroups{}
+	for i := range all {
+		all[i] = groups.join(t.Name)
+	}
+	return all
+}
+
+// awaitGuards waits until the other rounds have passed their guards, or have ended without an error.
+func (x *taskRun) awaitGuards(ctx context.Context) error {
+	if x.guarded == nil {
+		return nil
+	}
+	x.guarded.arrive(nil)
+	if x.guarded.awaitOthers(ctx) != nil { // that round reports its error
+		return fmt.Errorf("not started, because %w", engine.ErrOthers)
+	}
+	return x.env.Lease.Check(ctx)
+}
