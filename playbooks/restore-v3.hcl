@@ -156,7 +156,7 @@ phase "replace" {
 
   # 5. to 7. The old data is set aside, and the restored data takes its place.
   task "etcd_data_swap" "swap" {
-    on_each         = local.restored
+    on_all          = local.restored
     restored        = local.inside[target.name] ? local.new_data_inside : local.new_data
     aside           = local.old_data
     wal_dir         = local.wal_dirs[target.name]

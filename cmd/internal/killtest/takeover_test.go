@@ -43,14 +43,14 @@ func TestTakeover(t *testing.T) {
 			t.Parallel()
 			sample.Each(t, "after", job.tasks, func(t *testing.T, task string) {
 				conntest.SkipSlow(t, "kills and repairs for a minute")
-				takeOver(job.begin(t), job, task)
+				c := job.begin(t)
+				takeOver(c, job, c.killAfter(task))
 			})
 		})
 	}
 }
 
-func takeOver(c *team, job leftJob, task string) {
-	run := c.killAfter(task)
+func takeOver(c *team, job leftJob, run string) {
 	if _, out := c.play("colleague", nil, "check"); !strings.Contains(strings.Join(strings.Fields(out), " "), run+" ("+c.args[0]+")") {
 		c.t.Errorf("check does not name run %s", run)
 	}
@@ -78,14 +78,20 @@ func (c *team) killAfter(task string) (run string) {
 	if !isCounted {
 		count = "1"
 	}
-	env := []string{`ETCDPLAY_KILL_MATCH=^P4 .*task\.` + name + `(\[[^\]]*\])?$`, "ETCDPLAY_KILL_AT=" + count}
+	return c.kill(`ETCDPLAY_KILL_MATCH=^P4 .*task\.`+name+`(\[[^\]]*\])?$`, "ETCDPLAY_KILL_AT="+count)
+}
+
+// kill runs the job with variables that name a kill point, and returns the ID of the run.
+func (c *team) kill(env ...string) (run string) {
 	code, _ := c.play("first", env, slices.Concat([]string{"run", "--yes"}, c.args)...)
 	if code != -int(syscall.SIGKILL) {
-		c.t.Fatalf("exit code %d, want to be killed after %s", code, task)
+		c.t.Fatalf("exit code %d, want to be killed by %q", code, env)
 	}
 	c.expireRunLock()
-	return filepath.Base(filepath.Dir(slices.Max(c.runs())))
+	return c.findLastRun()
 }
+
+func (c *team) findLastRun() string { return filepath.Base(filepath.Dir(slices.Max(c.runs()))) }
 
 // expireRunLock dates the run lock back to the boot, which saves the wait for it.
 func (c *team) expireRunLock() {

@@ -63,6 +63,13 @@ func (l *farLine) note(what string) {
 	l.timeline = append(l.timeline, fmt.Sprintf("%5.1f %.160q", float64(time.Since(l.begun))/float64(trip), what))
 }
 
+// countRequests returns how many lines of the timeline contain a text.
+func (l *farLine) countRequests(text string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return lists.Count(l.timeline, func(line string) bool { return strings.Contains(line, text) })
+}
+
 // travel makes one request.
 func travel[T any](l *farLine, what string, request func(context.Context) (T, error)) (answer T, err error) {
 	l.note(what)

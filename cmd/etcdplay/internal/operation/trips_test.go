@@ -93,7 +93,7 @@ type restoreCase struct {
 
 // count has the same limits for any number of hosts.
 func (c restoreCase) count(t *testing.T) {
-	const mostOfPlan, mostOfRun, mostOfOutage = 40, 150, 75
+	const mostOfPlan, mostOfRun, mostOfOutage = 33, 115, 52
 	box := bootSandbox(t, c.members, 0)
 	b, line := bindFar(t, box, "restore-v3", "snapshot="+saveSnapshot(t, box), "even_if_healthy=true")
 	line.settle()
@@ -103,6 +103,7 @@ func (c restoreCase) count(t *testing.T) {
 	}
 	countInBubble(t, line, func(t *testing.T, env runs.Env, count func(string, int)) {
 		var halted, formed time.Time
+		var searches int // of a WAL for v2 requests, during the run
 		env.Ask = func(_ context.Context, q runs.Question) (string, bool, error) { return q.Typed, true, nil }
 		env.Emit = func(e runs.Event) {
 			if e.Kind == runs.TaskEnd && e.Status != runs.Skipped {
@@ -113,9 +114,13 @@ func (c restoreCase) count(t *testing.T) {
 			}
 			if e.Address == "task.formed" {
 				formed = time.Now()
+				searches = line.countRequests("grep -haoz")
 			}
 		}
 		planAndRun(b, mostOfPlan, mostOfRun)(t, env, count)
+		if c.isDown && searches != c.members {
+			t.Errorf("got %d searches for v2 keys, want one on each of the %d hosts", searches, c.members)
+		}
 		got := int(formed.Sub(halted).Round(trip) / trip)
 		t.Logf("the outage: got %d trips", got)
 		if got <= 0 || got > mostOfOutage {
@@ -168,7 +173,7 @@ func planAndRun(b *Binding, mostOfPlan, mostOfRun int) counted {
 			t.Fatal("run:", end.Err)
 		}
 		count("the run of "+b.Program.Name, mostOfRun)
-		voters := len(b.Program.Cluster.Members)
+		voters := len(plan.Cluster.Members)
 		notes := runs.ReadNotes(t.Context(), b.Program, env)
 		if !slices.ContainsFunc(notes, func(n runs.Note) bool { return n.RunID == b.Identity.ID && n.End == "ok" && len(n.Voters) == voters }) {
 			t.Errorf("got the notes %+v, want that of this run, with its end and %d voters", notes, voters)

@@ -60,6 +60,7 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSett
 
 // InspectUnit is the view of a host for the quorum and for Q12.
 func InspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l engine.Look, withSettings bool) (observation UnitObservation, err error) {
+	r = conn.Remember(r)
 	read := inspect.ReadRunning
 	if withSettings {
 		read = inspect.Read

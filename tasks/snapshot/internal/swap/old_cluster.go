@@ -35,15 +35,21 @@ func (a swapArgs) judgeOmitted(ctx context.Context, l engine.Look, hosts []world
 
 // findLossOfSwap finds the writes since an interruption, and the v2 keys. The first swap gives up those of all hosts.
 func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) engine.Loss {
-	if consent := oldcluster.ReadConsent(l); consent != nil {
+	// A search that has begun before the operator's answer must not be shared after it.
+	consent := oldcluster.ReadConsent(l)
+	return readOnce(l, func() engine.Loss { return a.findLoss(ctx, l, w.Cluster, consent) }, a.Lost, w.Cluster.Replaced, consent != nil)
+}
+
+func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster, consent *oldcluster.Consent) engine.Loss {
+	if consent != nil {
 		if loss := consent.FindLaterWrites(ctx, l, a.listUnswapped(ctx, l)); loss.Typed != "" {
 			return loss
 		}
 	}
-	if w.Cluster.Replaced {
+	if c.Replaced {
 		return engine.Loss{}
 	}
-	return v2data.FindLoss(ctx, l, w.Cluster, a.listHosts(l.Cluster), nil)
+	return v2data.FindLoss(ctx, l, c, a.listHosts(l.Cluster), nil)
 }
 
 func (a swapArgs) listUnswapped(ctx context.Context, l engine.Look) []string {

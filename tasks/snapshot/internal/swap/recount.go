@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
-	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/layout"
 )
 
@@ -22,12 +21,9 @@ type recount struct {
 	LastWrite uint64 `json:"last_write" play:"last_write" doc:"As in etcd_data_dir."`
 }
 
-// recountOldData reads the old data again if the operator has given up later writes. A resumed run takes its earlier
+// recountOldData reads the old data again after the operator has given up later writes. A resumed run takes its earlier
 // readings from the run journal, so those may lack the writes.
 func (a swapArgs) recountOldData(ctx context.Context, l engine.Look) ([]recount, error) {
-	if !oldcluster.HasConfirmedLaterWrites(l) {
-		return nil, nil
-	}
 	hosts := a.listUnswapped(ctx, l)
 	errs := make([]error, len(hosts))
 	found := lists.MapParallel(hosts, func(host string) recount {

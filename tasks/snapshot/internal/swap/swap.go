@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/binding"
@@ -20,7 +21,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/layout"
-	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/remains"
 )
 
 // Type replaces a member's data directory with a restored one.
@@ -32,8 +32,9 @@ func Type() *engine.Type {
 			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A WAL outside the " +
 			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
 			"DATA_DIR/member.NAME: then only its directory member is replaced. If the old cluster has v2 keys, the run needs the typed confirmation \"lose the v2 keys\". " +
-			"A resumed run also needs a confirmation for the writes since its interruption. Members that the inventory omits must not answer, nor be enough for a quorum.",
-		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
+			"A resumed run also needs a confirmation for the writes since its interruption. Members that the inventory omits must not answer, nor be enough for a quorum. " +
+			"With on_all, the hosts are read once, and no data is replaced until every host has passed these checks.",
+		Effect: engine.Change, Where: engine.OnHost, Surveyed: true, Together: true,
 		Usual: engine.Usual{Seconds: 0.75}, Aside: []string{"aside", "aside_log"},
 		Check: checkSwap, Observe: observeSwap, Plan: planSwap, Guard: guardSwap, Apply: applySwap,
 		Settle: settleSwap, Verify: verifySwap, Advance: advanceSwap,
@@ -87,7 +88,22 @@ func checkSwap(a swapArgs) error {
 	return nil
 }
 
-func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, err error) {
+func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (swapState, error) {
+	var s swapState
+	var ownErr error
+	var own sync.WaitGroup
+	own.Go(func() { s, ownErr = a.observeOwnHost(ctx, l) })
+	all := a.readAllHosts(ctx, l)
+	own.Wait()
+	err := cmp.Or(ownErr, all.err)
+	s.Looked, s.Hosts, s.Restorings = err == nil, all.hosts, all.restorings
+	s.Recounted, s.omitted = all.recounted, all.omitted
+	return s, err
+}
+
+// observeOwnHost reads the directories on the task's host.
+func (a swapArgs) observeOwnHost(ctx context.Context, l engine.Look) (s swapState, err error) {
+	l.Host = conn.Remember(l.Host)
 	dir := a.dataDir(l.Cluster)
 	if s, err = a.observePlaces(ctx, l); err != nil {
 		return s, err
@@ -108,18 +124,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 		return s, err
 	}
 	s.Ours = ok && m.Run == l.RunID
-	var reading sync.WaitGroup
-	var readErr error
-	reading.Go(func() { s.Restorings, readErr = readRestorings(ctx, l, a) })
-	s.Hosts, _, err = remains.InspectHosts(ctx, l, a.Lost, l.Began.IsZero()) // a plan has to notice the settings that it changes
-	reading.Wait()
-	s.Looked = err == nil
-	s.omitted = a.judgeOmitted(ctx, l, s.Hosts)
-	if err := cmp.Or(err, readErr); err != nil || l.Began.IsZero() {
-		return s, err
-	}
-	s.Recounted, err = a.recountOldData(ctx, l)
-	return s, err
+	return s, nil
 }
 
 // observePlaces reads what exists at the paths that are renamed.
@@ -135,38 +140,6 @@ func (a swapArgs) observePlaces(ctx context.Context, l engine.Look) (s swapState
 		}
 	}
 	return s, err
-}
-
-// readRestorings reads from all hosts at once what they were restored from in this run.
-func readRestorings(ctx context.Context, l engine.Look, a swapArgs) ([]world.Restoring, error) {
-	found, errs := make([][]world.Restoring, len(l.Cluster.Members)), make([]error, len(l.Cluster.Members))
-	var hosts sync.WaitGroup
-	for i, name := range l.Cluster.Members {
-		if !slices.Contains(a.Lost, name) {
-			hosts.Go(func() { found[i], errs[i] = readRestoring(ctx, l, a, name) })
-		}
-	}
-	hosts.Wait()
-	return slices.Concat(found...), cmp.Or(errs...)
-}
-
-// readRestoring does that for one host. It returns nothing if the host has no data of this run.
-func readRestoring(ctx context.Context, l engine.Look, a swapArgs, host string) ([]world.Restoring, error) {
-	r, err := l.At(ctx, host)
-	if err != nil {
-		return nil, nil // another check reports unreachable hosts
-	}
-	dir := a.dataDir(l.Cluster)
-	for _, dir := range []string{a.Restored, otherForm(dir, a.Restored), dir} {
-		m, ok, err := provenance.ReadMarker(ctx, r, l.Cluster.PathOn(host, dir))
-		if errors.Is(err, engine.ErrImagined) {
-			return nil, err
-		}
-		if err == nil && ok && m.Run == l.RunID {
-			return []world.Restoring{{Host: host, Sum: m.Sum, Token: m.Token, InitialCluster: m.InitialCluster}}, nil
-		}
-	}
-	return nil, nil
 }
 
 // isDone reports whether everything was already replaced. The data is replaced last.

@@ -61,6 +61,7 @@ type pointState struct {
 }
 
 func observePoint(ctx context.Context, l engine.Look, a pointArgs) (s pointState, err error) {
+	l.Host = conn.Remember(l.Host)
 	if s.now, err = a.describeHost(ctx, l); err != nil {
 		return s, err
 	}
