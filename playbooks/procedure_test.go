@@ -12,6 +12,7 @@ import (
 // procedures are the playbooks of the CoreOS guide, with the variables that people pass to them.
 // An operator must be able to follow each of them without opening a fragment.
 var procedures = map[string][]string{
+	"restore-v3":           {"snapshot", "at", "salvage", "snapshot_on", "lost", "even_if_healthy", "grow", "go_back"},
 	"scale":                {"new", "allow_two", "as_learner", "set_old_data_aside"},
 	"replace-member":       {"failed", "replacement", "even_if_healthy", "add_first", "as_learner", "set_old_data_aside"},
 	"force-new-cluster-v2": {"survivor", "lost", "rejoin", "backup_dir", "even_if_healthy", "even_if_behind"},
@@ -27,6 +28,13 @@ var minorChanges = map[string]string{
 	"join/own-file variables":        "does nothing unless a site overrides it",
 	"join/own-parent own_above_data": "sets the owner of a directory",
 	"prepare/hosts prepare_hosts":    "installs only what a host lacks",
+
+	"restore-v3/folders own_above_data":    "sets the owner of a directory",
+	"restore-v3/folders linked_data":       "creates a directory",
+	"restore-v3/quarantine reconfigure":    "runs only with quarantine",
+	"restore-v3/quarantine open":           "runs only with quarantine",
+	"restore-v3/quarantine open_variables": "runs only with quarantine",
+	"restore-v3/quarantine reopen":         "runs only with quarantine",
 }
 
 func TestProceduresHaveTheirVariables(t *testing.T) {

@@ -1,19 +1,30 @@
 # Restores a cluster from a snapshot. The numbers are those of the CoreOS guide; etcdplay needs no etcdctl (1, 2).
-#   3.      Save a snapshot, or take a backup.
+#   3.      Save a snapshot, or fetch a backup.
 #   4.      Restore it beside the old data, and ask.
 #   5. - 7. Stop etcd, and put the restored data in the place of the old.
 #   8.      Start etcd.
 #   9.      Check the health of the cluster.
 #   10.     With grow, add the other members one at a time.
+#
+# The data comes from one of these sources:
+#   --var snapshot=latest     a backup, also by its name or time
+#   --var snapshot=/PATH      a snapshot or a data directory on this machine, or with HOST:/PATH on a host
+#   --var at=MOMENT           a moment of a continuous backup
+#   --var salvage=HOST        what can be salvaged from the damaged data of a member
+#   none of these             a new snapshot of a member that still runs
+#
+# The cluster stops at the task "halt", after you have confirmed the loss. It serves again after the phase "start",
+# or with quarantine after the phase "open".
+#
+# The old data is kept on each host as DATA_DIR.before-RUN, where RUN is the ID of this run. The source is kept too.
+#
+# If the old cluster had a quorum, `etcdplay run undo-restore --var run=RUN` goes back to it, and asks before it gives up
+# later writes. The run goes back by itself if the new cluster does not form: see the rescue of the phase "replace".
+# A cluster without a quorum cannot be brought back, but --var snapshot=HOST:DATA_DIR.before-RUN restores its database.
 playbook "restore-v3" {
   language    = 1
   version     = "1.0.0"
   description = "Replace a lost cluster with one restored from a snapshot."
-}
-
-headline {
-  text     = "replace the cluster by a new one from ${local.origin}; all later writes are lost${local.raising}${local.remarks}"
-  way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}"
 }
 
 variable "snapshot" {
@@ -28,11 +39,83 @@ variable "at" {
   description = "A moment of a continuous backup, instead of snapshot: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z or '10 minutes ago'."
 }
 
-include "recovery/options" {}
-include "restore-v3/revision" {}
-include "restore-v3/test" {}
+variable "salvage" {
+  type        = host
+  default     = null
+  description = "The host of a member whose data is damaged, instead of snapshot. The snapshot is made as by the salvage command, and must not be partial."
+}
+
+variable "snapshot_on" {
+  type        = host
+  default     = null
+  description = "The host that has the snapshot. Default: this machine. Without snapshot, the host whose member the new snapshot is taken from."
+}
+
+variable "snapshot_from_data_dir" {
+  default     = false
+  description = "The snapshot is a copied member/snap/db file, which has no checksum. Its database pages are checked, but its content cannot be verified."
+}
+
+variable "lost" {
+  type        = list(host)
+  default     = []
+  description = "Hosts of members that are permanently lost. All other hosts must be reachable, and their members are stopped."
+
+  validation {
+    condition     = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
+    error_message = "Not a member of cluster ${cluster.name}: ${join(", ", setsubtract(var.lost[*].name, cluster.members[*].name))}."
+  }
+
+  validation {
+    condition     = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
+    error_message = "All members of cluster ${cluster.name} are listed as lost, so no host is left. A host whose data is damaged is not lost: remove it from the list. If all machines are gone, make new hosts the members in the inventory, and run this again."
+  }
+}
+
+variable "even_if_healthy" {
+  default     = false
+  description = "Restore even if the cluster has a quorum. Its current data is lost."
+}
+
+variable "grow" {
+  default     = false
+  description = "Restore only the first host, then add the others one at a time. Otherwise all are restored in parallel from the same snapshot, which is faster."
+}
+
+variable "go_back" {
+  default     = true
+  description = "Return to the old cluster if it was serving and the restored cluster does not form. With false, a failed run leaves the hosts as they are, and can be resumed."
+}
+
+# var.hosts restores on fewer hosts, and var.quarantine keeps clients out until the cluster is verified.
+# var.revision_bump and var.keep_revision decide about the first revision. var.form_timeout limits the start.
+# A refusal says when you need var.lost_members, var.even_if_other or var.even_if_alarm.
+include "recovery/rare-options" {}
+
+# local.tests says that the snapshot gets a test restore: usually if the cluster serves, and the backup has had none.
+# local.bump is added to the revision. local.raises is true if that is done for Kubernetes, and local.raising says so
+# in the headline.
+include "restore-v3/method" {}
+
+headline {
+  text     = "replace the cluster by a new one from ${etcd::describe_source(local.from, task.fetch, task.salvage.revision)}; all later writes are lost${local.raising}${local.remarks}"
+  way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}"
+}
 
 locals {
+  # The source. Its kind is backup, file, moment, salvage or new.
+  from = etcd::restore_source({
+    snapshot               = var.snapshot
+    at                     = var.at
+    salvage                = var.salvage
+    snapshot_on            = var.snapshot_on
+    snapshot_from_data_dir = var.snapshot_from_data_dir
+  }, cluster.on, run.rehearsal)
+
+  # etcd is stopped on all hosts that are not lost.
+  lost      = var.lost[*].name
+  reachable = [for h in cluster.members : h if !contains(local.lost, h.name)]
+
   # Some hosts are restored from the snapshot, and the others join afterwards.
   hosts    = coalesce(var.hosts, local.reachable)
   restored = var.grow ? slice(local.hosts, 0, 1) : local.hosts
@@ -44,6 +127,15 @@ locals {
   new_data        = "${cluster.data_dir}.restored-${run.id}"
   old_data        = "${cluster.data_dir}.before-${run.id}"
   cluster_id      = task.restore[local.restored[0].name].cluster_id
+
+  # Only a cluster that serves is brought back.
+  may_go_back = task.before.quorum && var.go_back
+
+  # If one of these tasks fails, the members do not run as they were configured, even if they serve.
+  start_tasks = concat(["task.launch[", "task.up[", "task.reopen["], var.quarantine ? ["task.formed"] : [])
+
+  # New hosts get their unit enabled. On any other host, the unit may be disabled on purpose.
+  to_enable = [for name, s in task.settings : name if !s.at_boot && (!s.member || cluster.install.allowed)]
 }
 
 phase "evidence" {
@@ -53,14 +145,24 @@ phase "evidence" {
   task "etcd_remains" "before" {
     lost          = local.lost
     lost_members  = var.lost_members
-    survivor      = local.is_own_data ? local.given_host : null
+    survivor      = local.from.is_member_data ? local.from.host : null
     even_if_other = var.even_if_other
   }
 
+  # Refuses if a host does not answer or cannot run etcd, or if the cluster has a quorum and even_if_healthy is not set.
+  # With var.prepare_hosts, a host may lack etcd.
+  # task.settings and task.data are etcd's settings and old data on each host, and local.left sums up that data.
+  # local.configured names the hosts that have the settings of a member.
   include "restore-v3/checks" {}
-  # If the snapshot is a backup: fetches it into the state directory of this machine.
+
+  # task.fetch gets a backup or a moment, and task.salvage salvages, into the state directory of this machine.
+  # local.saver has the host for a new snapshot. local.found is the snapshot's path, checksum and revision, on the host
+  # local.sender. local.unhashed says that etcd's own checksum is missing. local.next_server is the etcd version to run.
   include "restore-v3/source" {}
-  include "restore-v3/other-sources" {}
+
+  # local.data_loss is the writes that the snapshot lacks, with the warning and the answer for the confirmation.
+  # local.remarks names other sources that have more.
+  include "restore-v3/loss" {}
 }
 
 phase "prepare" {
@@ -72,21 +174,24 @@ phase "prepare" {
 
   # 3. etcdctl snapshot save
   task "etcd_snapshot_save" "save" {
-    when     = local.saves
-    on       = local.saves ? local.saver[0] : localhost
-    endpoint = local.saves ? local.saver[0].member.client_urls[0] : cluster.endpoints[0]
+    when     = local.from.is_new
+    on       = local.from.is_new ? local.saver[0] : localhost
+    endpoint = local.from.is_new ? local.saver[0].member.client_urls[0] : cluster.endpoints[0]
     path     = local.file
   }
 
   # Creates the parent of the data directory or gives it to root, and creates a linked data directory that is lost.
+  # local.inside is true where the data directory is a mount point or a link, which cannot be renamed. There, the new
+  # data is local.new_data_inside, and the old data stays as DATA_DIR/member.before-RUN. local.kept names the old data
+  # of all hosts. local.wal_dirs has each separate WAL directory, and local.linked_logs the setting for a linked WAL.
   include "restore-v3/folders" {}
 
   task "upload" "send" {
-    when      = target.name != local.source || !local.saves
-    from      = coalesce(local.offered.path, local.saved_file)
-    from_host = local.source
+    when      = target.name != local.sender || !local.from.is_new
+    from      = local.found.path
+    from_host = local.sender
     path      = local.file
-    sha256    = coalesce(local.offered.sha256, task.save.sha256)
+    sha256    = local.found.sha256
     mode      = "0600"
   }
 
@@ -119,23 +224,25 @@ phase "prepare" {
 
   # Copies that are left are no longer needed. The original snapshot stays where it is.
   task "remove" "sent" {
-    when = target.name != local.source || !local.saves
+    when = target.name != local.sender || !local.from.is_new
     path = local.file
   }
 
   task "remove" "tried" {
     on   = local.restored[0]
-    when = local.restored[0].name != local.source || !local.saves
+    when = local.restored[0].name != local.sender || !local.from.is_new
     path = "${local.file}.trial.json"
   }
 }
 
 phase "agree" {
+  # Asks first if the backup may be the wrong one, if salvaged data lacks writes, or if another cluster or TLS would be
+  # lost. local.warnings is what else you have to know, such as clients that need a restart.
   include "restore-v3/questions" {}
 
   task "confirm" "sure" {
-    message = "${local.loss_warning} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
-    typed   = local.sure
+    message = "${local.data_loss.warning} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
+    typed   = local.data_loss.answer
   }
 }
 
@@ -144,14 +251,21 @@ phase "replace" {
   on_all      = local.reachable
 
   # Writes a restore point on each host, from which undo-restore returns to the old cluster.
-  include "restore-v3/way-back" {}
+  task "etcd_restore_point" "restore_point" {
+    when       = task.before.quorum
+    cluster_id = task.before.cluster_id
+    wal_dir    = local.wal_dirs[target.name]
+    lost       = local.lost
+  }
 
+  # 5. systemctl stop. The outage begins here. The mask keeps the old members from starting again after a reboot.
   task "systemd_unit" "halt" {
     state               = "masked"
     allow_downtime      = true
     only_without_quorum = !task.before.quorum && length(task.before.other_ids) == 0
   }
 
+  # Refuses if a member still runs, or if more writes would be lost than you have confirmed.
   include "restore-v3/stopped" {}
 
   # 5. to 7. The old data is set aside, and the restored data takes its place.
@@ -183,7 +297,41 @@ phase "replace" {
   }
 
   # If a phase fails from here on: starts the old members again, or goes back to the old data with undo-restore.
-  include "restore-v3/rescue" {}
+  rescue {
+    # As long as no data was changed, the old cluster may continue.
+    task "systemd_unit" "release" {
+      when  = length(task.swap) == 0
+      state = "unmasked"
+    }
+
+    # A member with damaged data was only being restarted by systemd, and would fail again.
+    task "systemd_unit" "go_on" {
+      when = (
+        length(task.swap) == 0
+        && contains(task.before.running, target.name)
+        && (task.data[target.name].locked || task.data[target.name].problem == "")
+      )
+      state = "started"
+      wait  = false
+    }
+
+    # This also covers the later phases.
+    task "playbook" "go_back" {
+      when     = local.may_go_back
+      source   = "undo-restore.hcl"
+      way_back = "return to the old cluster"
+      with = {
+        run       = run.id
+        lost      = var.lost
+        endpoints = local.endpoints
+        unless_serving = (
+          anytrue([for name in local.start_tasks : strcontains(error.task, name)])
+          ? []
+          : flatten(local.hosts[*].member.client_urls)
+        )
+      }
+    }
+  }
 }
 
 phase "start" {
@@ -205,11 +353,16 @@ phase "start" {
     )
   }
 
-  # Unmasks the unit, and writes the site's own drop-in or environment file if it has one.
-  include "restore-v3/before-start" {}
+  # Writes the site's own drop-in or environment file, if an extension has one.
+  include "join/own-file" {}
 
-  # Enables the unit on new hosts.
-  include "restore-v3/at-boot" {}
+  task "etcd_flags" "flags" {}
+  task "systemd_unit" "release_restored" { state = "unmasked" }
+
+  task "systemd_unit" "enable_at_boot" {
+    when  = contains(local.to_enable, target.name)
+    state = "enabled"
+  }
 
   # 8. systemctl start. A member is ready only once there is a quorum, so this does not wait for any of them.
   task "systemd_unit" "launch" {
@@ -258,7 +411,9 @@ phase "grow" {
   }
 }
 
-# After a quarantine: gives all members their client URLs, and restarts them one at a time.
+# Only with quarantine: the phase "open" gives all members their client URLs, and restarts them one at a time.
+# local.members and local.endpoints have the URLs with which the members start. They are those of the inventory, or
+# during a quarantine those in local.quarantine, with the port var.quarantine_port.
 include "restore-v3/quarantine" {}
 
 phase "prove" {
@@ -274,8 +429,12 @@ phase "prove" {
     timeout      = var.form_timeout
   }
 
+  # Fails if a member of the old cluster answers on a lost host.
   include "restore-v3/none-came-back" {}
 }
 
+# Reports the loss, the new cluster ID and token, where the old data is, and what to do next.
 include "restore-v3/outputs" {}
+
+# Names that only extensions read. The restore does not use them.
 include "restore-v3/aliases" {}

@@ -23,9 +23,10 @@ const (
 	reader     = "engine/input"      // and this one
 	logins     = "engine/sshrules"   // and this one
 	versions   = "engine/releases"   // and this one
+	snapshots  = "engine/sourcename" // and this one
 )
 
-var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader, logins, versions}
+var forAll = []string{lazyRegexp, wording, slicing, ages, secrets, commands, machines, reader, logins, versions, snapshots}
 
 // layer says what the packages below one path may import: of this module, and of
 // others. A package belongs to the first layer whose path fits.
@@ -44,6 +45,7 @@ var layers = []layer{
 	{path: slicing},
 	{path: ages},
 	{path: logins},
+	{path: snapshots},
 	{path: secrets},
 	{path: commands},
 	{path: machines, ours: []string{"engine", "engine/world"}},

@@ -37,6 +37,7 @@ func Functions() []Function {
 		netFunctions(),
 		etcdFunctions(),
 		decisionFunctions(),
+		restoreFunctions(),
 		systemdFunctions(),
 		clctFunctions(),
 	)

@@ -13,7 +13,7 @@ import (
 // typedFunction makes a function of the language from one of Go, whose parameters have these names. Structs have
 // cty tags. A struct takes any object with its attributes, such as the results of a task, and null is the zero
 // value. An attribute with the tag optional may be missing.
-// The result is unknown if something is unknown that a parameter takes.
+// The result is unknown if something is unknown that a parameter takes, unless the parameter or attribute is late.
 func typedFunction(f any, names ...string) function.Function {
 	impl := reflect.ValueOf(f)
 	ret, err := gocty.ImpliedType(reflect.Zero(impl.Type().Out(0)).Interface())
@@ -38,9 +38,13 @@ func typedFunction(f any, names ...string) function.Function {
 		if d.unknown {
 			return cty.UnknownVal(ret), nil
 		}
-		out, err := gocty.ToCtyValue(impl.Call(in)[0].Interface(), ret)
+		result := impl.Call(in)[0].Interface()
+		out, err := gocty.ToCtyValue(result, ret)
 		if err != nil {
 			return cty.NilVal, err
+		}
+		if partial, isPartial := result.(partialResult); isPartial {
+			out = partial.hideUnknown(out)
 		}
 		return cty.Transform(out, func(_ cty.Path, v cty.Value) (cty.Value, error) {
 			switch {
@@ -59,6 +63,9 @@ func typedFunction(f any, names ...string) function.Function {
 type argumentDecoder struct{ unknown bool }
 
 func (d *argumentDecoder) decode(v cty.Value, into reflect.Value) error {
+	if argument, isLate := into.Addr().Interface().(lateArgument); isLate {
+		return argument.decode(v)
+	}
 	switch ty := v.Type(); {
 	case !v.IsKnown():
 		d.unknown = true

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
@@ -88,7 +89,7 @@ func checkFetch(a fetchArgs) error {
 // asName returns what is asked for as FetchSnapshot takes it.
 func (a fetchArgs) asName() string {
 	if a.At != "" {
-		return momentPrefix + a.At
+		return sourcename.MomentPrefix + a.At
 	}
 	return a.Name
 }
@@ -302,7 +303,7 @@ func oneLine(err error) string {
 // IsChoice reports whether text can stand for a backup, as the name that etcd_backup_fetch takes does,
 // and not for a file. So does at:MOMENT, with what that task takes as at.
 func IsChoice(text string) bool {
-	if at, isMoment := strings.CutPrefix(text, momentPrefix); isMoment {
+	if at, isMoment := strings.CutPrefix(text, sourcename.MomentPrefix); isMoment {
 		_, err := parseMoment(at)
 		return err == nil
 	}
@@ -332,7 +333,7 @@ type FetchedSource struct {
 // FetchSource is FetchSnapshot with the snapshot below dir. l.StateDir is then only searched for segments that wait.
 func FetchSource(ctx context.Context, l engine.Look, name, dir string) (FetchedSource, error) {
 	a := fetchArgs{Name: name, AllowDoubts: true}
-	if at, isMoment := strings.CutPrefix(name, momentPrefix); isMoment {
+	if at, isMoment := strings.CutPrefix(name, sourcename.MomentPrefix); isMoment {
 		a.Name, a.At = "", at
 	}
 	f, err := fetchBelow(ctx, l, a, dir)

@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/tasks/internal/when"
 )
-
-// momentPrefix makes a moment of a text that could also name a backup, as in at:latest.
-const momentPrefix = "at:"
 
 // moment is what the argument at asks for. The zero moment is the last one that is recorded.
 type moment struct {
@@ -52,7 +50,7 @@ func (m moment) String() string {
 func spellMoment(l engine.Look) func(value any) string {
 	prefix := "--var at="
 	if l.RunID == "" {
-		prefix = momentPrefix
+		prefix = sourcename.MomentPrefix
 	}
 	return func(value any) string { return fmt.Sprint(prefix, value) }
 }

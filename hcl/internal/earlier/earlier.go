@@ -13,8 +13,9 @@ import (
 	"io/fs"
 )
 
-// Releases are the commits of the releases that had fragments, newest first.
-var Releases = []string{"bdfc2540", "16cd1461", "f38a79fe"}
+// Releases are the commits of the releases that had fragments, newest first. 7513357a is the last commit whose
+// fragments fit the restore-v3 of bdfc2540, so that copies of that playbook keep the corrections made until then.
+var Releases = []string{"7513357a", "bdfc2540", "16cd1461", "f38a79fe"}
 
 //go:embed *.zip
 var archives embed.FS

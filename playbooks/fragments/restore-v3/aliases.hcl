@@ -1,5 +1,67 @@
+# Names of earlier releases, which extensions may still read. The restore uses none of them, so you can skip this file.
+
 # For extensions.
 locals {
+  # The source.
+  saves           = local.from.is_new
+  backup          = local.from.is_fetched
+  wanted_moment   = local.from.moment
+  given_host      = local.from.host
+  is_own_data     = local.from.is_member_data
+  names_host_file = local.from.names_host
+  named_host      = local.from.named_host
+  salvaged_host   = local.from.salvaged_host
+  salvages        = var.salvage != null
+  source          = local.sender
+  revision        = local.found.revision
+  size            = local.found.size
+  auth            = local.found.auth_enabled
+  kubernetes      = local.found.kubernetes
+  named           = local.from.path
+  snapshot        = local.snapshot_path
+  origin          = etcd::describe_source(local.from, task.fetch, task.salvage.revision)
+  source_text     = coalesce(var.snapshot, "/")
+  path_on_host    = trimprefix(local.source_text, "${local.from.named_host}:")
+  names_moment    = local.from.moment == null ? false : local.source_text == "at:${local.from.moment}"
+  is_built        = run.rehearsal && startswith(coalesce(var.at, "latest"), "/")
+  moment          = local.is_built ? null : local.from.moment
+  given_data      = "${cluster.on[coalesce(local.given_host, "localhost")].data_dir}/member/snap/db"
+  named_databases = [for below in ["", "/snap/db", "/member/snap/db"] : "${coalesce(local.named, "-")}${below}"]
+
+  # The salvage. These names can be read before local.data_loss can.
+  salvaged_revision = coalesce(task.salvage.revision, 0)
+  salvaged_highest  = coalesce(task.salvage.highest_revision, 0)
+  salvaged_index    = coalesce(task.salvage.index, 0)
+  salvage_answer    = etcd::restore_loss(null, null, null).salvage.answer
+  salvage_warning   = etcd::restore_loss(local.old_cluster, null, null).salvage.warning
+  salvages_all      = !local.salvages ? false : etcd::restore_loss(local.old_cluster, local.offered, null).salvages_all
+  counted_highest   = etcd::restore_loss(local.old_cluster, null, null).highest
+  counted_data = { for name, d in task.data : name => name != local.salvaged_host ? d : merge(
+    d, { whole = true, log_readable = true }, etcd::restore_loss(local.old_cluster, null, null).salvage.data,
+  ) }
+
+  # The loss.
+  loss                 = local.data_loss.count
+  sure                 = local.data_loss.answer
+  loss_warning         = local.data_loss.warning
+  crosses_loss         = task.other_sources.crosses_loss
+  discarding           = etcd::restore_loss(null, null, task.other_sources).discarding
+  uncounted            = etcd::restore_loss(local.old_cluster, null, task.other_sources).uncounted
+  uncounted_warning    = etcd::restore_loss(null, null, task.other_sources).uncounted_warning
+  diverged_warning     = etcd::restore_loss(null, null, { diverged = true, crosses_loss = false, uncounted = [] }).warning
+  hosts_without_wal    = [for name in local.left.no_log : name if name != local.salvaged_host]
+  lacks_quorum_of_wals = !task.before.quorum && 2 * length(local.hosts_without_wal) > length(cluster.members)
+
+  # The loss after the stop.
+  final_loss        = etcd::final_loss(local.counted_last_data, local.loss)
+  own_last_data     = [for name, d in task.last_data : d if !contains(task.before.other, name)]
+  counted_last_data = [for name, counted in local.loss_at_stop.hosts : merge(task.last_data[name], counted)]
+  recounted = [
+    for d in flatten([for s in task.swap : s.recounted if s.recounted != null]) :
+    merge(d, etcd::loss_after_stop(local.data_loss, {}, [[d]]).hosts[d.host]) if !contains(task.before.other, d.host)
+  ]
+
+  # Parts of earlier calculations and sentences.
   quota            = etcd::quota(local.size, local.restored[*].name, task.settings, cluster.settings).quota
   quota_not_known  = etcd::quota(0, local.restored[*].name, task.settings, cluster.settings).not_known
   data_ids         = distinct([for name, d in local.own_data : d.cluster_id if d.cluster_id != ""])

@@ -1,9 +1,4 @@
 # Whether the old cluster may be replaced, and whether its hosts can run the new one.
-variable "even_if_healthy" {
-  default     = false
-  description = "Restore even if the cluster has a quorum. Its current data is lost."
-}
-
 locals {
   relative_logs = [for name, s in task.settings : name if s.wal_dir != "" && !startswith(s.wal_dir, "/")]
   cluster_problems = (
@@ -18,10 +13,10 @@ locals {
   # The version that the snapshot must be compatible with: the one that the hosts will start, whatever runs now.
   server = task.installed.lowest == "" ? null : task.installed.lowest
 
-  # If no host has etcd yet, the backup shows which version the cluster had.
-  version_to_install = concat(compact([task.host_needs.version, task.fetch.version]), [cluster.install.version])[0]
-  installs_version   = length(local.lacking_etcd) > 0 ? local.version_to_install != "" : false
-  next_server        = local.installs_version ? local.version_to_install : local.server
+  # What is left of the old cluster. Data of another cluster does not count.
+  own_data = { for name, d in task.data : name => d if !contains(task.before.other, name) }
+  left     = etcd::loss(task.data, task.before, cluster.members[*].name, null)
+  old_id   = task.before.cluster_id != "" ? task.before.cluster_id : local.left.cluster_id
 }
 
 include "recovery/hosts-answer" {}

@@ -4,16 +4,12 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.loss.counted && !local.crosses_loss && !task.other_sources.diverged ? local.lost_in_all : null
+  value       = local.data_loss.is_counted ? local.lost_in_all : null
   description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
 }
 
 output "not_counted" {
-  value = (
-    length(local.uncounted) > 0 ? "The full loss is not known. Not counted: ${join("; ", local.uncounted)}." :
-    !local.loss.counted ? "The loss is not known, because the revisions of the old data could not be compared with those of the snapshot." :
-    null
-  )
+  value       = local.data_loss.not_counted
   description = "Which writes may be lost besides those in lost_revisions; null if there are none."
 }
 
@@ -28,7 +24,7 @@ output "authentication" {
 }
 
 output "watchers" {
-  value       = !local.kubernetes || local.bump > 0 && !local.too_low ? null : "The snapshot had Kubernetes keys, and its revision was not raised above that of the old cluster. Restart all API servers, then controller managers, schedulers and kubelets: their caches are from the old cluster."
+  value       = !local.found.kubernetes || local.bump > 0 && !local.too_low ? null : "The snapshot had Kubernetes keys, and its revision was not raised above that of the old cluster. Restart all API servers, then controller managers, schedulers and kubelets: their caches are from the old cluster."
   description = "What to do about clients that continue to watch; null if none are known."
 }
 
@@ -71,14 +67,7 @@ output "inventory_members" { value = local.hosts[*].name }
 
 locals {
   # If clients wrote after task.last_data, while the run was interrupted, the swaps have counted again.
-  recounted = [
-    for d in flatten([for s in task.swap : s.recounted if s.recounted != null]) :
-    d.host != local.salvaged_host ? d : merge(d, {
-      revision = local.salvaged_highest + max(d.last_write - local.salvaged_index, 0)
-      ahead    = 0
-    }) if !contains(task.before.other, d.host)
-  ]
-  lost_in_all = max(local.final_loss.revisions, etcd::final_loss(local.recounted, local.loss).revisions)
+  lost_in_all = etcd::loss_after_stop(local.data_loss, task.last_data, [for s in task.swap : s.recounted]).revisions
 
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot && !contains(local.to_enable, h.name)]

@@ -1,16 +1,5 @@
 # Checks that the old cluster has stopped, and has accepted no writes that were neither counted nor confirmed by a resume.
-locals {
-  own_last_data = [for name, d in task.last_data : d if !contains(task.before.other, name)]
-  final_loss    = etcd::final_loss(local.counted_last_data, local.loss)
-
-  # On a salvaged host, only entries that the salvage has not seen can be further writes.
-  counted_last_data = [
-    for name, d in task.last_data : name != local.salvaged_host ? d : merge(d, {
-      revision = local.salvaged_highest + max(d.last_write - local.salvaged_index, 0)
-      ahead    = 0
-    }) if !contains(task.before.other, name)
-  ]
-}
+locals { loss_at_stop = etcd::loss_after_stop(local.data_loss, task.last_data, []) }
 
 task "etcd_remains" "still" { lost = local.lost }
 
@@ -27,6 +16,6 @@ task "etcd_data_dir" "last_data" {
 }
 
 task "assert" "no_more_is_lost" {
-  condition     = task.before.quorum || local.counted_highest == 0 || !local.final_loss.grew
-  error_message = "The old cluster has accepted writes since the loss was counted: now ${local.final_loss.revisions} revisions would be lost, not ${local.loss.revisions}. No data was changed. To keep these writes, close this run with `etcdplay abort ${run.id}`. To give them up, run `etcdplay resume ${run.id}`, which asks for a new confirmation."
+  condition     = task.before.quorum || local.data_loss.highest == 0 || !local.loss_at_stop.grew
+  error_message = "The old cluster has accepted writes since the loss was counted: now ${local.loss_at_stop.revisions} revisions would be lost, not ${local.data_loss.count.revisions}. No data was changed. To keep these writes, close this run with `etcdplay abort ${run.id}`. To give them up, run `etcdplay resume ${run.id}`, which asks for a new confirmation."
 }

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/when"
 )
@@ -34,9 +34,6 @@ const (
 	allDeletionsWord = "deletions"
 )
 
-// momentPrefix begins a Recorded source, as it does for backup.FetchSnapshot.
-const momentPrefix = "at:"
-
 // Name is a source as the operator has written it.
 type Name struct {
 	Kind     Kind
@@ -54,7 +51,8 @@ func Parse(text string) (Name, error) {
 	if hasRevision {
 		n.Text, n.Revision = text[:max(at, 0)], revision
 	}
-	host, remotePath, _ := strings.Cut(n.Text, ":")
+	form, host, remotePath := sourcename.Split(n.Text)
+	hasHost := host != "" && !strings.Contains(host, ":")
 	switch {
 	case hasRevision && revision < 1:
 		return n, refuseName(text)
@@ -64,13 +62,13 @@ func Parse(text string) (Name, error) {
 		n.Kind = OneDeletion
 	case n.Text == allDeletionsWord && !hasRevision:
 		n.Kind = AllDeletions
-	case filepath.IsAbs(n.Text):
+	case form == sourcename.Path:
 		n.Kind = File
-	case backup.IsChoice(n.Text) && strings.HasPrefix(n.Text, momentPrefix):
+	case backup.IsChoice(n.Text) && form == sourcename.Moment:
 		n.Kind = Recorded
 	case backup.IsChoice(n.Text):
 		n.Kind = Backup
-	case host != "" && path.IsAbs(remotePath):
+	case hasHost:
 		n.Kind, n.Host, n.Text = HostFile, host, path.Clean(remotePath)
 	default:
 		return n, refuseName(text)
@@ -80,10 +78,12 @@ func Parse(text string) (Name, error) {
 
 // SpellMoment returns the source for a moment of a continuous backup: latest, a revision or a time. The moment
 // may have its prefix already.
-func SpellMoment(at string) string { return momentPrefix + strings.TrimPrefix(at, momentPrefix) }
+func SpellMoment(at string) string {
+	return sourcename.MomentPrefix + strings.TrimPrefix(at, sourcename.MomentPrefix)
+}
 
 func refuseName(text string) error {
-	if at, isMoment := strings.CutPrefix(text, momentPrefix); isMoment {
+	if at, isMoment := strings.CutPrefix(text, sourcename.MomentPrefix); isMoment {
 		const forms = "Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z"
 		return fmt.Errorf("%q is not a recorded moment. %s", at, cmp.Or(when.Advise(at, time.Now()), forms))
 	}

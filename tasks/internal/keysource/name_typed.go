@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/tasks/internal/when"
 )
 
@@ -20,7 +21,7 @@ func ParseTyped(text string, now time.Time) (Name, error) {
 	if err == nil && !isRelative {
 		return name, nil
 	}
-	isMeantAsTime := strings.HasPrefix(text, momentPrefix) || when.Advise(text, now) != ""
+	isMeantAsTime := strings.HasPrefix(text, sourcename.MomentPrefix) || when.Advise(text, now) != ""
 	if isMeantAsTime && !exists(text) {
 		return Name{}, err
 	}
@@ -36,9 +37,9 @@ func ParseTyped(text string, now time.Time) (Name, error) {
 		"a time such as 2026-12-24 or 2026-12-24T02:00Z, at:MOMENT, the path of a snapshot or a data directory, or HOST:/PATH", text, advice.Inline("backups"))
 }
 
-// replaceAge turns "10 minutes ago" into a time, also after momentPrefix. Any other text stays as it is.
+// replaceAge turns "10 minutes ago" into a time, also after sourcename.MomentPrefix. Any other text stays as it is.
 func replaceAge(text string, now time.Time) string {
-	age := strings.TrimPrefix(text, momentPrefix)
+	age := strings.TrimPrefix(text, sourcename.MomentPrefix)
 	t, err := when.Parse(age, now)
 	if err != nil || !when.IsRelative(age) {
 		return text
@@ -58,9 +59,9 @@ func Pin(text string, now time.Time) string {
 	return typed.String()
 }
 
-// PinMoment is Pin for a moment, which it returns without momentPrefix.
+// PinMoment is Pin for a moment, which it returns without sourcename.MomentPrefix.
 func PinMoment(text string, now time.Time) string {
-	return replaceAge(strings.TrimPrefix(text, momentPrefix), now)
+	return replaceAge(strings.TrimPrefix(text, sourcename.MomentPrefix), now)
 }
 
 // PinSnapshot is Pin where a whole snapshot is needed. It refuses a source that has only keys, and cleans a path.

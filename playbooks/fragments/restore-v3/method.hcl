@@ -1,0 +1,45 @@
+# How the snapshot is restored: whether it is tested first, and whether its revision is raised.
+
+# Whether the snapshot needs a test restore. Its checksum and its pages are checked in any case.
+locals {
+  # The minor versions that the restored members run, and that of the backup's own test restore.
+  releases    = distinct([for version in task.installed.versions : version == "" ? "unknown" : version_minor(version)])
+  tested_with = local.from.is_fetched && task.fetch.sha256 == local.offered.sha256 ? task.fetch.tested_with : ""
+  was_tested  = length(local.releases) == 1 && contains(local.releases, local.tested_with)
+
+  # An extension may read the results of the test.
+  always_tested = (
+    run.is_extension ? "a site playbook extends this one" :
+    local.from.moment != null ? "it was chosen with the variable at" :
+    !coalesce(local.offered.hashed, true) ? "it has no checksum" : ""
+  )
+  is_serving = task.before.quorum || length(concat(task.before.serving, task.before.other_ids)) > 0
+  tests      = local.always_tested != "" || (local.is_serving && !local.was_tested)
+
+  test_note = (
+    local.always_tested != "" ? "The snapshot gets a test restore before anything is stopped, because ${local.always_tested}." :
+    local.tests ? "The snapshot gets a test restore before anything is stopped, because the cluster is serving." :
+    local.was_tested ? "The snapshot needs no test restore, because the backup has had one with etcd ${local.tested_with}." :
+    "The snapshot needs no test restore, because no member is serving."
+  )
+}
+
+# Kubernetes continues to watch from the last revision that it saw, so the new cluster has to begin above it.
+locals {
+  raise     = etcd::raise_revision(local.found.revision, max(local.left.highest, local.data_loss.highest), run.started_at)
+  may_raise = !var.keep_revision && var.revision_bump == 0
+  raises    = local.may_raise && local.found.kubernetes
+  bump      = local.raises ? local.raise.bump : var.revision_bump
+  too_low   = var.revision_bump > 0 && var.revision_bump <= local.raise.behind
+  raising = (
+    !local.may_raise ? "" :
+    local.from.is_new ? "; with Kubernetes keys, the revision is raised" :
+    local.found.kubernetes ? "; the revision is raised for Kubernetes" : ""
+  )
+  advice = (
+    local.raises ? "The snapshot has Kubernetes keys: the revision is raised, so that watchers read everything again." :
+    local.too_low ? "revision_bump is too small: clients have seen higher revisions, and would miss changes." :
+    local.found.kubernetes && var.keep_revision ? "With keep_revision, Kubernetes misses changes until it is restarted." :
+    ""
+  )
+}
