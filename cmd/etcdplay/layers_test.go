@@ -159,7 +159,7 @@ var layers = []layer{
 	{path: inSnapshot + "restore", ours: append(andDataReaders("layout", "localdisk", "snapfile"), "engine/journal"), others: []string{"go.etcd.io/", "go.uber.org/zap"}},
 	{path: inSnapshot + "verify", ours: append(andDataReaders("localdisk", "restore", "snapfile"), "engine/journal", "tasks/etcd"), others: append([]string{"go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: inSnapshot + "remains", ours: append(andDataReaders("layout"), "tasks/etcd", "tasks/etcdunit", "tasks/internal/survey", "tasks/systemd")},
-	{path: inSnapshot + "swap", ours: append(andDataReaders("layout", "remains"), "tasks/etcd")},
+	{path: inSnapshot + "swap", ours: append(andDataReaders("layout", "remains"), "tasks/etcd"), others: []string{"golang.org/x/sync"}},
 	{path: inSnapshot + "undo", ours: append(andDataReaders("layout", "remains"), "tasks/etcd", "tasks/etcdunit", "tasks/internal/survey", "tasks/systemd")},
 	{path: "tasks/snapshot", ours: append(andDataReaders(), inSnapshot)},
 	{path: "tasks/salvage/internal", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "google.golang.org/protobuf"}},
