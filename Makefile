@@ -1,4 +1,4 @@
-# etcdplay's make targets. CONTRIBUTING.md says which tests to run for which change.
+# etcdplay's make targets. docs/developers/tests.md says which tests to run for which change.
 
 GO       ?= go
 VERSION  ?= 0.1.0

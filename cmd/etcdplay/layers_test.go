@@ -38,7 +38,7 @@ type layer struct {
 	any    bool     // all libraries are allowed
 }
 
-// layers is the table of CONTRIBUTING.md. No layer imports one above it, and hcl and
+// layers is the table of docs/developers/architecture.md. No layer imports one above it, and hcl and
 // tasks do not import each other.
 var layers = []layer{
 	{path: wording},

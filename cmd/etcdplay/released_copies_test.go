@@ -16,7 +16,7 @@ import (
 )
 
 // TestCopiesOfReleases loads each released playbook as the only file of a site. If it fails after a change of a
-// fragment, see "Fragments and copies" in CONTRIBUTING.md.
+// fragment, see "Fragments and copies" in docs/developers/architecture.md.
 func TestCopiesOfReleases(t *testing.T) {
 	t.Parallel()
 	for _, commit := range released.Commits {

@@ -279,7 +279,7 @@ func (r *adviceReader) findHandwritten(file, text string) error {
 		hasArgument := strings.Contains(next, "--") || strings.Contains(next, "://") || programtest.Variables(next) != nil
 		isBelowConsole := strings.HasPrefix(file, "engine/") || strings.HasPrefix(file, "tasks/")
 		if (isComputed || advice.Selects(found[2]) && (hasArgument || found[1] != "" || isBelowConsole)) && !notAdvice.MatchString(text) {
-			return fmt.Errorf("write %q with package advice, see CONTRIBUTING.md", found[0])
+			return fmt.Errorf("write %q with package advice, see docs/developers/architecture.md", found[0])
 		}
 	}
 	return nil

@@ -1,6 +1,6 @@
 // Package drilltest runs drills on sandboxes: it draws a cluster and faults from a seed, and has
 // package drill judge what etcdplay makes of them. It knows the faults only from
-// `etcdplay sandbox wreck --list`. CONTRIBUTING.md has the rules.
+// `etcdplay sandbox wreck --list`. docs/developers/tests.md has the rules.
 //
 // Begin reading with TestPairs, then at bench.run.
 package drilltest
