@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 // Refusal is one reason for which repairs would be refused.
@@ -23,7 +24,8 @@ type Refusal struct {
 	Unknown bool     // the plans have not ended, so they may not be refused
 }
 
-// repairPlanTimeout limits each plan of PlanRepairs and PlanUpkeep.
+// repairPlanTimeout ends a plan of PlanRepairs or PlanUpkeep that has finished no read for so long. A limit on the
+// whole plan would hide the refusals of slow hosts.
 const repairPlanTimeout = time.Minute
 
 // PlanRepairs plans what an outage would need while the cluster is well: a replacement of each of these members,
@@ -56,24 +58,39 @@ func PlanRepairs(ctx context.Context, s site.Site, t site.Target, pool *hosts.Po
 
 // planInTime is whyRefused with a time limit. unknown says that the plan has not ended.
 func planInTime(ctx context.Context, s site.Site, src Source, pool *hosts.Pool) (why string, unknown bool) {
-	limited, cancel := context.WithTimeout(ctx, repairPlanTimeout)
+	limited, progress, cancel := limitStall(ctx)
 	defer cancel()
-	why = whyRefused(limited, s, src, pool)
+	why = whyRefused(limited, s, src, pool, progress)
 	if why != "" && limited.Err() != nil {
-		return "Planning did not finish within a minute.", true
+		return "Planning made no progress for a minute.", true
 	}
 	return why, false
 }
 
+// limitStall returns a context that ends once progress has not got the end of a read for repairPlanTimeout.
+func limitStall(ctx context.Context) (limited context.Context, progress func(runs.Event), end func()) {
+	limited, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(repairPlanTimeout, cancel)
+	progress = func(e runs.Event) {
+		if e.Kind == runs.TaskEnd {
+			timer.Reset(repairPlanTimeout)
+		}
+	}
+	return limited, progress, func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
 // whyRefused returns why a run could not be carried out; "" if it could.
-func whyRefused(ctx context.Context, s site.Site, src Source, pool *hosts.Pool) string {
+func whyRefused(ctx context.Context, s site.Site, src Source, pool *hosts.Pool, progress func(runs.Event)) string {
 	b, err := Bind(s, src)
 	if err != nil {
 		return describeErrors(exit.Diagnose(err).Findings)
 	}
 	defer b.end()
 	b.Hosts = pool
-	plan, err := b.MakePlan(ctx, nil)
+	plan, err := b.MakePlan(ctx, progress)
 	if err != nil {
 		return b.Scrub.String(describeErrors(exit.Diagnose(err).Findings))
 	}
