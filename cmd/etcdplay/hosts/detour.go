@@ -132,17 +132,13 @@ func (p *Pool) dialFromOthers(ctx context.Context, avoid engine.HostSpec, other 
 }
 
 // noteIfProhibited records sshd's refusal at once. After a slow login, a request may give up before any other route has
-// been tried. It is then repeated, once for each host, as if a relay had taken its time.
+// been tried. route.Reread then repeats the request.
 func (p *Pool) noteIfProhibited(host, addr string, err error) {
 	if !errors.Is(err, conn.ErrNoForwarding) {
 		return
 	}
 	p.routes.NoteProhibited(addr, &conn.NoRouteError{Host: host, Address: addr})
-	if _, isKnown := p.prohibiting.LoadOrStore(host, true); !isKnown {
-		done := make(chan struct{})
-		close(done)
-		p.routes.NoteRelayStart(done)
-	}
+	p.prohibiting.Store(host, true)
 }
 
 // dialAround connects to a member whose host prohibits forwarding.

@@ -106,15 +106,17 @@ const maxRereads = 3
 
 // Reread calls read, which has a time limit of its own. If its result is incomplete and a relay was starting meanwhile,
 // Reread waits for that relay and calls read again: sending the binary can take longer than a request to etcd may.
+// It also reads again after a host's first refusal to forward, which may have come too late to try another route.
 func Reread(ctx context.Context, l engine.Look, read func() (isComplete bool)) {
 	t := Of(l)
 	for rereads := 0; ; rereads++ {
 		finished := lists.Filter(t.listRelayStarts(), isClosed)
+		prohibiting := t.countProhibiting()
 		if read() || rereads == maxRereads {
 			return
 		}
 		starts := lists.Without(t.listRelayStarts(), finished...)
-		if len(starts) == 0 {
+		if len(starts) == 0 && t.countProhibiting() == prohibiting {
 			return
 		}
 		for _, done := range starts {

@@ -59,3 +59,16 @@ func TestReread(t *testing.T) {
 		}
 	}
 }
+
+func TestRereadAfterFirstProhibition(t *testing.T) {
+	l := engine.Look{Kept: &engine.Kept{}}
+	reads := 0
+	Reread(t.Context(), l, func() bool {
+		reads++
+		Of(l).NoteProhibited("127.0.0.1:2379", &conn.NoRouteError{Host: "a"})
+		return false
+	})
+	if reads != 2 {
+		t.Errorf("got %d reads, want 2", reads)
+	}
+}

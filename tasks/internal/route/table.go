@@ -16,7 +16,6 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -31,8 +30,7 @@ type Open func(context.Context, engine.HostSpec) (conn.Reader, error)
 type Table struct {
 	open Open
 
-	prohibited     sync.Map    // by address, the error of NoteProhibited
-	hasProhibition atomic.Bool // there has been such an error
+	prohibited sync.Map // by address, the error of NoteProhibited
 
 	mu       sync.Mutex
 	cluster  engine.Cluster
@@ -41,6 +39,7 @@ type Table struct {
 
 	admitted    []string          // URLs, see Admit
 	relayStarts []<-chan struct{} // see NoteRelayStart
+	prohibiting []string          // the hosts that have prohibited a forwarding
 }
 
 const keptName = "routes"

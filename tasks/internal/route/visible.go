@@ -33,9 +33,17 @@ func IsHidden(err error) bool {
 // yet. A nil cause withdraws that.
 func (t *Table) NoteProhibited(address string, cause error) {
 	t.prohibited.Store(address, cause)
-	if cause != nil {
-		t.hasProhibition.Store(true)
+	if refusal, isRefusal := errors.AsType[*conn.NoRouteError](cause); isRefusal {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.prohibiting = lists.AppendNew(t.prohibiting, refusal.Host)
 	}
+}
+
+func (t *Table) countProhibiting() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.prohibiting)
 }
 
 // ExplainTimeout returns the cause of NoteProhibited for an endpoint, and else timeout. A request may give up while
@@ -95,7 +103,7 @@ func CheckForwarding(ctx context.Context, l engine.Look, target string) error {
 	u, err := url.Parse(target)
 	hasTarget := err == nil && u.Host != ""
 	canAskHost := l.Host != nil && l.AtNow != nil
-	if !hasTarget || !canAskHost || !Of(l).hasProhibition.Load() {
+	if !hasTarget || !canAskHost || Of(l).countProhibiting() == 0 {
 		return nil
 	}
 	spec := Of(l).findSpec(func(s engine.HostSpec) bool { return s.Name == l.Host.Name() })
