@@ -63,7 +63,7 @@ type planner struct {
 	quiet    time.Time                                   // when that was called last; see engine.Look.Quiet
 	observed map[string]observation                      // those that were begun before it is their turn, by address
 
-	mu    sync.Mutex // of hosts: a task may observe several at once
+	mu    sync.Mutex // guards hosts and resumed.dead, because a task may observe several hosts at once
 	hosts map[string]conn.Reader
 }
 

@@ -147,6 +147,8 @@ func (m *planner) unreachableSince(host string) error {
 	if m.resumed == nil {
 		return nil
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	return m.resumed.dead[host]
 }
 
@@ -154,6 +156,8 @@ func (m *planner) unreachableSince(host string) error {
 // does not wait for it many times.
 func (m *planner) rememberUnreachable(host string, err error) {
 	if m.resumed != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
 		m.resumed.dead[host] = err
 	}
 }
