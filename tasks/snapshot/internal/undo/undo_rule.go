@@ -59,6 +59,9 @@ func (d swappedDir) findObstacle(existed bool) string {
 	switch {
 	case existed && !hasOld:
 		return "the old directory " + d.as("before") + " is gone"
+	case d.live && d.before && d.restored: // a swap never leaves all three
+		return fmt.Sprintf("%s and %s both exist, although the restored data is not in place; move away the directory that does not have the old data",
+			d.path, d.as("before"))
 	case d.isNew && d.undone:
 		return d.undoneAs + " exists already, and is never overwritten"
 	}

@@ -228,3 +228,19 @@ func TestRestorePointConforms(t *testing.T) {
 		Fingerprint: func(t testing.TB) string { return enginetest.Tree(t, b.dir) },
 	})
 }
+
+// A swap is refused if the path for the old data is taken. The way back must not mistake that directory for the old data.
+func TestUndoRefusesTwoOldDirectories(t *testing.T) {
+	for _, taken := range []string{"etcd.before-r1", "wal.before-r1"} {
+		b := newUndoBench(t, false, "wal")
+		b.swap(0)
+		b.check(os.Mkdir(b.at(taken), 0o700))
+		a := undoArgs{Run: "r1", EvenIfWritten: true}
+		s, err := observeUndo(t.Context(), b.hands.Look, a)
+		b.check(err)
+		err = guardUndo("", a, s, nil).Err()
+		if err == nil || !strings.Contains(err.Error(), taken+" both exist") {
+			t.Errorf("%s: got %v, want a refusal that names both directories", taken, err)
+		}
+	}
+}
