@@ -122,6 +122,37 @@ func TestFragmentsForCopiesAreCurrent(t *testing.T) {
 	}
 }
 
+// TestRepeatedVariablesAreEqual compares the variables that a main file declares for its readers with the fragments
+// from which other playbooks get them. Only error messages may differ, because their advice depends on the playbook.
+func TestRepeatedVariablesAreEqual(t *testing.T) {
+	books := shippedByName(t)
+	for variable, files := range map[string][]string{
+		"lost":               {"fragments/recovery/options", "restore-v3"},
+		"grow":               {"fragments/recovery/options", "restore-v3"},
+		"as_learner":         {"fragments/join/options", "scale", "replace-member"},
+		"set_old_data_aside": {"fragments/join/old-data", "scale", "replace-member"},
+	} {
+		want := books[files[0]].declarationOf(variable)
+		for _, file := range files[1:] {
+			if got := books[file].declarationOf(variable); got == "" || got != want {
+				t.Errorf("%s.hcl declares %s as %q, but %s.hcl as %q; change both", file, variable, got, files[0], want)
+			}
+		}
+	}
+}
+
+var errorMessageLine = regexp.MustCompile(`(?m)^\s*error_message\s*=.*$`)
+
+// declarationOf returns the block of a variable on one line, without its error messages; "" if b has no such block.
+func (b book) declarationOf(variable string) string {
+	for _, block := range b.body.Blocks {
+		if block.Type == "variable" && block.Labels[0] == variable {
+			return strings.Join(strings.Fields(errorMessageLine.ReplaceAllString(b.text(block), "")), " ")
+		}
+	}
+	return ""
+}
+
 var reference = regexp.MustCompile(`\b(var|local|task)\.\w+`)
 
 // listNames returns the variables, locals and tasks that b itself declares, such as "var.lost".
