@@ -131,7 +131,7 @@ var layers = []layer{
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/internal/recorder", ours: append([]string{"engine/journal", "tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
-	{path: "tasks/internal/oldcluster", ours: append([]string{"tasks/onhost"}, tasksMay...), others: []string{"github.com/zclconf/go-cty"}},
+	{path: "tasks/internal/oldcluster", ours: append([]string{"tasks/internal/provenance", "tasks/onhost"}, tasksMay...), others: []string{"github.com/zclconf/go-cty"}},
 	{path: "tasks/internal/v2data", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/onhost"}, tasksMay...), others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/binding", ours: []string{"engine", "engine/world", "tasks/etcd/memberlist", "tasks/internal"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
 	{path: "tasks/internal/snapstream", others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},

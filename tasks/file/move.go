@@ -11,7 +11,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
@@ -145,19 +147,41 @@ func footprintOfMove(_ context.Context, _ engine.Look, a moveArgs, s moveState) 
 	return engine.FootprintOf(a.paths(s.Inside))
 }
 
-// findLossOfMove is for a move that takes the last data with v2 keys from the cluster. Even a cluster that serves may
-// lack them: members that start without data can bootstrap an empty one.
+// findLossOfMove finds later writes, and v2 keys of which the move takes the last copy. Even a cluster that serves may
+// lack those keys: members that start without data can bootstrap an empty one.
 func findLossOfMove(ctx context.Context, l engine.Look, a moveArgs, w *world.World) engine.Loss {
 	takesData := a.From == l.Cluster.DataDir || a.From == path.Join(l.Cluster.DataDir, "member")
 	isOnMember := l.Host != nil && slices.Contains(l.Cluster.Members, l.Host.Name())
-	if !takesData || !isOnMember || w.Cluster.Replaced {
+	if !takesData || !isOnMember {
 		return engine.Loss{}
+	}
+	if loss := a.findLaterWrites(ctx, l, w.Cluster); loss.Typed != "" || w.Cluster.Replaced {
+		return loss
 	}
 	before := w.HalfwayOn(&w.Cluster, func(host string) (unit, dataDir string) {
 		return l.Cluster.On(host).Unit, l.Cluster.On(host).DataDir
 	})
 	givenUp := append(before.Aside, l.Host.Name())
 	return v2data.FindLoss(ctx, l, w.Cluster, givenUp, lists.Without(l.Cluster.Members, givenUp...))
+}
+
+// findLaterWrites is for the old data of a cluster that this run has replaced on other hosts. The old members may have
+// formed a quorum while the run was interrupted. Data that gets another name, as after a failed join, is the new cluster's.
+func (a moveArgs) findLaterWrites(ctx context.Context, l engine.Look, c world.Cluster) engine.Loss {
+	if a.To != startfile.KeptName(a.From, l.RunID) {
+		return engine.Loss{}
+	}
+	consent := oldcluster.ReadConsent(l)
+	if consent == nil {
+		return engine.Loss{}
+	}
+	loss := consent.FindLaterWrites(ctx, l, []string{l.Host.Name()})
+	// The model lacks a swap whose result was not recorded. The other hosts are asked last, because some may be lost.
+	isSwapped := func(host string) bool { return oldcluster.IsSwappedOn(ctx, l, host) }
+	if loss.Typed == "" || c.Replaced || slices.ContainsFunc(l.Cluster.Members, isSwapped) {
+		return loss
+	}
+	return engine.Loss{}
 }
 
 func guardMove(_ string, a moveArgs, s moveState, _ *world.World) (v world.Verdict) {

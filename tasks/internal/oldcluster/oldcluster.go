@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -33,4 +34,14 @@ func askHost[A any](ctx context.Context, l engine.Look, host, verb string, newRe
 	dirs := inspect.FindDirs(start.Next, l.Cluster.On(host).DataDir)
 	err = tool.Ask(ctx, r, verb, newRequest(dirs), &answer)
 	return answer, err
+}
+
+// IsSwappedOn reports whether a host is seen to have the data that this run has restored.
+func IsSwappedOn(ctx context.Context, l engine.Look, host string) bool {
+	r, err := l.At(ctx, host)
+	if err != nil {
+		return false
+	}
+	m, isRestored, err := provenance.ReadMarker(ctx, r, l.Cluster.On(host).DataDir)
+	return err == nil && isRestored && m.Run == l.RunID
 }

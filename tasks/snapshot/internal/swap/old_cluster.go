@@ -8,7 +8,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
-	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
@@ -53,15 +52,5 @@ func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster, 
 }
 
 func (a swapArgs) listUnswapped(ctx context.Context, l engine.Look) []string {
-	return lists.Filter(a.listHosts(l.Cluster), func(host string) bool { return !isSwappedOn(ctx, l, host) })
-}
-
-// isSwappedOn reports whether a host is seen to have the data that this run has restored.
-func isSwappedOn(ctx context.Context, l engine.Look, host string) bool {
-	r, err := l.At(ctx, host)
-	if err != nil {
-		return false
-	}
-	m, isRestored, err := provenance.ReadMarker(ctx, r, l.Cluster.On(host).DataDir)
-	return err == nil && isRestored && m.Run == l.RunID
+	return lists.Filter(a.listHosts(l.Cluster), func(host string) bool { return !oldcluster.IsSwappedOn(ctx, l, host) })
 }
