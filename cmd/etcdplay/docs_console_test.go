@@ -69,7 +69,7 @@ type typedCommand struct {
 }
 
 func (r *newUser) start(line string, hasTerminal bool) *typedCommand {
-	words, err := shell.Fields(line, nil)
+	words, err := shell.Fields(strings.ReplaceAll(line, "$HOME", r.home), nil)
 	if err != nil || words[0] != "etcdplay" {
 		r.Fatalf("the page types %q: %v", line, err)
 	}

@@ -143,6 +143,10 @@ func (r *newUser) prepare(page typedPage) {
 			r.Fatal(err)
 		}
 	}
+	if strings.Contains(readPage(r.T, page.path), "`etcd-ca-2` instead of each `etcd-ca`") {
+		recipe := regexp.MustCompile(`(?m)^    mkdir .*\n    openssl .*`).FindString(readPage(r.T, "docs/how-to/install.md"))
+		r.runShell(strings.ReplaceAll(recipe, "etcd-ca", "etcd-ca-2"))
+	}
 	if strings.Contains(readPage(r.T, page.path), "tutorial.md#write-keys") {
 		for _, block := range readBlocks(r.T, tutorial) {
 			if strings.HasPrefix(block, "# put.hcl\n") {
