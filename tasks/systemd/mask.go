@@ -40,8 +40,7 @@ func maskUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) erro
 			return withdrawMask(ctx, h, a, s, refusal)
 		}
 	}
-	h.Say("waiting until %s has stopped", a.Unit)
-	return a.runner().Stop(ctx, h.Host)
+	return stopLeaderLast(ctx, h, a)
 }
 
 // withdrawMask removes the mask that was just written for a unit that may not be stopped after all, so

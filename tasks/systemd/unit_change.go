@@ -63,8 +63,7 @@ func changeUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (u
 			err = start(ctx, h.Host, a.waits())
 		}
 	case "stopped":
-		h.Say("waiting until %s has stopped", a.Unit)
-		err = a.runner().Stop(ctx, h.Host)
+		err = stopLeaderLast(ctx, h, a)
 	case "restarted":
 		err = a.runner().Restart(ctx, h.Host, a.waits())
 	case "enabled":

@@ -87,6 +87,7 @@ func observeMember(ctx context.Context, l engine.Look, a unitArgs) (s memberStat
 	s.Starts = a.starts()
 	if stopsMember && (s.phase() == running || s.phase() == starting) {
 		s.Stops, s.Process = true, process
+		announceStop(l, a)
 	}
 	if err == nil && !s.satisfies(a) {
 		s.container, err = observeContainer(ctx, l, a)

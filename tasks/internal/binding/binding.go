@@ -101,6 +101,7 @@ type surveyed struct {
 	id        string
 	via       string
 	endpoints []string
+	leader    []string // its peer URLs
 }
 
 func latestSurvey(l engine.Look) *atomic.Pointer[surveyed] {
@@ -134,8 +135,17 @@ func NoteSurvey(l engine.Look, via string, endpoints []string, c world.Cluster) 
 		found.endpoints = append(found.endpoints, m.Endpoint)
 		found.endpoints = append(found.endpoints, m.ClientURLs...)
 	}
+	if leader := c.Member(c.Leader); leader != nil {
+		found.leader = leader.PeerURLs
+	}
 	latestSurvey(l).Store(&found)
 }
 
 // ForgetSurvey must be called by a task that gives the cluster another ID.
 func ForgetSurvey(l engine.Look) { latestSurvey(l).Store(nil) }
+
+// HadLeader reports whether the latest survey has found the leader on a host. That is a hint, and no basis for a guard.
+func HadLeader(l engine.Look, host string) bool {
+	last := latestSurvey(l).Load()
+	return last != nil && world.SharesAddress(last.leader, l.Cluster.PeerURLs[host])
+}

@@ -63,11 +63,12 @@ func (l *farLine) note(what string) {
 	l.timeline = append(l.timeline, fmt.Sprintf("%5.1f %.160q", float64(time.Since(l.begun))/float64(trip), what))
 }
 
-// countRequests returns how many lines of the timeline contain a text.
-func (l *farLine) countRequests(text string) int {
+// listTimes returns when the requests were sent whose lines in the timeline contain a text.
+func (l *farLine) listTimes(text string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return lists.Count(l.timeline, func(line string) bool { return strings.Contains(line, text) })
+	found := lists.Filter(l.timeline, func(line string) bool { return strings.Contains(line, text) })
+	return lists.Map(found, func(line string) string { return strings.Fields(line)[0] })
 }
 
 // travel makes one request.

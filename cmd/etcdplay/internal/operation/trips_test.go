@@ -103,6 +103,7 @@ func (c restoreCase) count(t *testing.T) {
 	}
 	countInBubble(t, line, func(t *testing.T, env runs.Env, count func(string, int)) {
 		var halted, formed time.Time
+		var stops []string
 		var searches int // of a WAL for v2 requests, during the run
 		env.Ask = func(_ context.Context, q runs.Question) (string, bool, error) { return q.Typed, true, nil }
 		env.Emit = func(e runs.Event) {
@@ -114,12 +115,16 @@ func (c restoreCase) count(t *testing.T) {
 			}
 			if e.Address == "task.formed" {
 				formed = time.Now()
-				searches = line.countRequests("grep -haoz")
+				searches = len(line.listTimes("grep -haoz"))
+				stops = line.listTimes(` stop"`)
 			}
 		}
 		planAndRun(b, mostOfPlan, mostOfRun)(t, env, count)
 		if c.isDown && searches != c.members {
 			t.Errorf("got %d searches for v2 keys, want one on each of the %d hosts", searches, c.members)
+		}
+		if !c.isDown && stops[c.members-2] == stops[c.members-1] {
+			t.Errorf("got stops at %v, want the leader's after the others", stops)
 		}
 		got := int(formed.Sub(halted).Round(trip) / trip)
 		t.Logf("the outage: got %d trips", got)
