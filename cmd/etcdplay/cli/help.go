@@ -22,7 +22,8 @@ Exit codes:
   0    success, or nothing to do
   1    a task failed, the playbook refused the job, or check found a problem;
        the state of the cluster is known
-  2    wrong input: command line, playbook or inventory; no host was contacted
+  2    wrong input: command line, playbook or inventory; or, without a terminal,
+       a missing --yes or --confirm
   3    refused by etcdplay itself: a safety rule, a missing approval, a job of
        kubeadm, k3s or RKE2, or a cluster that has changed since the plan
   4    the run journal or the state directory cannot be used
@@ -31,6 +32,7 @@ Exit codes:
   7    cannot connect to a host: unreachable, login refused or host key mismatch
   8    with plan --detailed-exitcode: a run would change something
   9    a fleet run is paused after its canary
+  10   salvage has recovered only a part of the data
   130  interrupted; if a run had started, etcdplay resume continues it
 `
 
