@@ -65,5 +65,7 @@ func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) error {
 	model := x.world.Clone()
 	x.mu.Unlock()
 	defer observe.BeginOnHosts(&look, observe.LossOf(x.t.Type), observe.ForRun)()
-	return x.confirmLoss(ctx, x.t.Type.Loses(ctx, look, x.plain, model))
+	loss := x.t.Type.Loses(ctx, look, x.plain, model)
+	defer x.clock.Pause()() // the operator may take any time to decide
+	return x.confirmLoss(ctx, loss)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
@@ -75,4 +77,20 @@ func TestRunOfAReleaseConfirmsNoLoss(t *testing.T) {
 	if err != nil || past.MustConfirm(lostKeys) {
 		t.Errorf("got a question or the error %v, want neither", err)
 	}
+}
+
+func TestQuestionAboutLossHasNoTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		b.env.Ask = func(ctx context.Context, q Question) (string, bool, error) {
+			engine.Sleep(ctx, 3*time.Minute)
+			return q.Typed, true, ctx.Err()
+		}
+		wantCode(t, b.run(b.losing(func() engine.Loss {
+			if len(b.site.lines("one")) == 0 {
+				return engine.Loss{}
+			}
+			return lostKeys
+		})), ExitOK)
+	})
 }

@@ -91,14 +91,19 @@ func groupGuards(t *engine.Task, rounds, width int) []*groupedRound {
 	return all
 }
 
+var errNotStarted = fmt.Errorf("not started, because %w", engine.ErrOthers)
+
 // awaitGuards waits until the other rounds have passed their guards, or have ended without an error.
 func (x *taskRun) awaitGuards(ctx context.Context) error {
 	if x.guarded == nil {
 		return nil
 	}
 	x.guarded.arrive(nil)
-	if x.guarded.awaitOthers(ctx) != nil { // that round reports its error
-		return fmt.Errorf("not started, because %w", engine.ErrOthers)
+	resume := x.clock.Pause() // the other rounds have their own timeouts
+	err := x.guarded.awaitOthers(ctx)
+	resume()
+	if err != nil { // that round reports its error
+		return errNotStarted
 	}
 	return x.env.Lease.Check(ctx)
 }

@@ -65,7 +65,7 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 func (x *taskRun) emitFailed(te *taskError) {
 	x.emit(x.newEvent(TaskEnd, func(e *Event) {
 		e.Status, e.Elapsed, e.Message = outcome.StatusOf(te.err), x.env.now().Sub(x.began), te.cause()
-		if te.address == x.address {
+		if te.address == x.address && !errors.Is(te.err, errNotStarted) {
 			e.Diagnostics = te.ds
 		}
 	}))

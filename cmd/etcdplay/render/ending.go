@@ -134,8 +134,12 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		return ""
 	}
 	var b strings.Builder
+	hasFinding := slices.ContainsFunc(r.failed, func(end runs.Event) bool { return len(end.Diagnostics) > 0 })
 	for _, end := range r.failed {
-		b.WriteString("\n" + r.Failure(end))
+		isConsequence := hasFinding && end.Status == runs.Failed && len(end.Diagnostics) == 0 // it would bury the cause
+		if !isConsequence {
+			b.WriteString("\n" + r.Failure(end))
+		}
 	}
 	switch {
 	case len(ev.Diagnostics) > 0:

@@ -13,8 +13,9 @@ type Clock struct {
 	Limit time.Duration
 	begun time.Time
 
-	mu  sync.Mutex
-	end time.Time
+	mu     sync.Mutex
+	end    time.Time
+	paused time.Time // zero while the clock runs
 }
 
 // StartClock returns the Clock of a task that begins now.
@@ -42,7 +43,23 @@ func (c *Clock) RestartAfter(d time.Duration) {
 func (c *Clock) Deadline() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.paused.IsZero() {
+		return c.end.Add(time.Since(c.paused))
+	}
 	return c.end
+}
+
+// Pause stops the clock until resume is called, for a wait that is not the task's own work.
+func (c *Clock) Pause() (resume func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.paused = time.Now()
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.end = c.end.Add(time.Since(c.paused))
+		c.paused = time.Time{}
+	}
 }
 
 // Bind returns a context that ends with the clock.
