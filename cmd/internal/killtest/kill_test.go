@@ -460,6 +460,9 @@ func (s *scenario) back() {
 // takeBack makes the new member's host a spare again.
 func takeBack(s *scenario) {
 	s.t.Helper()
+	if s.leader() == s.target { // after a reboot; its removal would start an election beside the next run
+		s.lead("demo-etcd-1")
+	}
 	ctx := s.context()
 	list, err := s.client.MemberList(ctx)
 	if err != nil {
