@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/configure"
@@ -71,6 +72,14 @@ func TestJudgeEvidence(t *testing.T) {
 			},
 			only: "certificate-expires",
 			want: "critical certificate-expires b, needs certificate [b], renew-certificates sign_command=./sign if_expires_within=720h hosts=a,b",
+		},
+		"expired, with a source in the inventory": {
+			change: func(f *fixture) {
+				f.Members[1].Certificates[1].Until = now.AddDate(0, 0, -1)
+				f.Client.Certificates = &engine.Certificates{CAFile: "ca.pem", CAKeyFile: "ca-key.pem"}
+			},
+			only: "certificate-expires",
+			want: "critical certificate-expires b, needs certificate [b], renew-certificates if_expires_within=720h",
 		},
 		"expired, in a renewal that was killed": {
 			change: func(f *fixture) {

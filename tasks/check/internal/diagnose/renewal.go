@@ -22,7 +22,9 @@ func (j *judge) offerRenewal(f *Finding) {
 	}
 	j.offerResume(f)
 	vars := slices.Clone(j.RenewalVars)
-	hasSource := len(vars) > 0 || manager != ""
+	stated := j.Client.Certificates
+	canSign := stated != nil && stated.Directory == "" // a directory may still have the expired files
+	hasSource := len(vars) > 0 || manager != "" || canSign
 	if !hasSource {
 		vars = []string{"ca_file=CA_FILE", "ca_key_file=CA_KEY_FILE"}
 		wasAskedFor := slices.ContainsFunc(j.Findings, func(other *Finding) bool { return other.Cure.Kind == RenewWithSource })
