@@ -76,6 +76,9 @@ func (p *clientPool) acquire(ctx context.Context, key string, not *pooledClient,
 		}
 		p.release(c) // try again: its creator may have had a shorter timeout
 	}
+	if c != nil && c.users == 0 { // otherwise its last user closes it
+		c.close()
+	}
 	c = &pooledClient{created: make(chan struct{}), dialFailed: make(chan struct{}), key: key, users: 1}
 	if p.byKey == nil {
 		p.byKey = map[string]*pooledClient{}
