@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -24,7 +25,7 @@ func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
 		return nil
 	}
 	if r.declined.typed == loss.Typed {
-		return r.declined.err
+		return engine.Tag(r.declined.err, errAskedBefore)
 	}
 	defer r.lossQuestions.Add(1)
 	err := r.askAboutLoss(ctx, loss)
@@ -33,6 +34,8 @@ func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
 	}
 	return err
 }
+
+var errAskedBefore = errors.New("the question was asked before")
 
 // declinedLoss is a confirmation that this process has asked for in vain.
 type declinedLoss struct {
@@ -67,5 +70,10 @@ func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) error {
 	defer observe.BeginOnHosts(&look, observe.LossOf(x.t.Type), observe.ForRun)()
 	loss := x.t.Type.Loses(ctx, look, x.plain, model)
 	defer x.clock.Pause()() // the operator may take any time to decide
-	return x.confirmLoss(ctx, loss)
+	err := x.confirmLoss(ctx, loss)
+	repeatsOtherRound := x.guarded != nil && errors.Is(err, errAskedBefore) && !errors.Is(err, ErrInterrupted)
+	if repeatsOtherRound { // the round that has asked reports the error
+		return engine.Tag(err, errNotStarted)
+	}
+	return err
 }

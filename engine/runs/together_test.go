@@ -103,16 +103,42 @@ func TestParallelRoundsAskOnceAboutLoss(t *testing.T) {
 					time.Sleep(time.Second)
 					return nil
 				})
-				s.Loses = func(_ context.Context, l engine.Look, _ addArgs, _ *world.World) engine.Loss {
-					if l.Began.IsZero() {
-						return engine.Loss{}
-					}
-					return lostKeys
-				}
+				s.Loses = findLossAfterPlan
 			}))
 			want(t, "result", fmt.Sprintf("%d question, %d later observations, %s", asked.Load(), later.Load(), b.effects("a", "b", "c")), wanted)
 		})
 	}
+}
+
+func findLossAfterPlan(_ context.Context, l engine.Look, _ addArgs, _ *world.World) engine.Loss {
+	if l.Began.IsZero() {
+		return engine.Loss{}
+	}
+	return lostKeys
+}
+
+func TestUnconfirmedLossIsReportedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		b.env.Ask = nil
+		var reported []string
+		b.env.Emit = func(e Event) {
+			if e.Kind == TaskEnd && len(e.Diagnostics) > 0 {
+				reported = append(reported, e.Address)
+			}
+		}
+		o := b.run(b.onAllHosts(func(s *addSpec) {
+			s.Together = true
+			s.Loses = findLossAfterPlan
+			observeWith(s, func(engine.Look, string) error {
+				time.Sleep(time.Second) // all rounds begin
+				return nil
+			})
+		}))
+		wantCode(t, o, ExitFailed)
+		want(t, "rounds with a finding", strings.Join(reported, " "), o.Failure.Address)
+		want(t, "effects", b.effects("a", "b", "c"), "a=0 b=0 c=0")
+	})
 }
 
 func TestAbortSettlesRoundBehindUnbegunOne(t *testing.T) {
