@@ -42,6 +42,6 @@ func IsSwappedOn(ctx context.Context, l engine.Look, host string) bool {
 	if err != nil {
 		return false
 	}
-	m, isRestored, err := provenance.ReadMarker(ctx, r, l.Cluster.On(host).DataDir)
-	return err == nil && isRestored && m.Run == l.RunID
+	isSwapped, err := provenance.IsRestoredBy(ctx, r, l.Cluster.On(host).DataDir, l.RunID)
+	return err == nil && isSwapped
 }

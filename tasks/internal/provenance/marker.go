@@ -61,3 +61,9 @@ func FindRestorer(ctx context.Context, r conn.Reader, dir string) (run string, e
 	m, _, err := ReadMarker(ctx, r, dir)
 	return m.Run, err
 }
+
+// IsRestoredBy reports whether dir has the complete data that a run has restored.
+func IsRestoredBy(ctx context.Context, r conn.Reader, dir, run string) (bool, error) {
+	m, ok, err := ReadMarker(ctx, r, dir)
+	return ok && m.Run == run, err
+}

@@ -69,12 +69,12 @@ func InspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	if err != nil {
 		return observation, err
 	}
-	m, ok, err := provenance.ReadMarker(ctx, r, l.Cluster.DataDir)
+	isOurs, err := provenance.IsRestoredBy(ctx, r, l.Cluster.DataDir, l.RunID)
 	if err != nil {
 		return observation, err
 	}
 	*b = h.Evidence(b.Host)
-	b.Ours = ok && m.Run == l.RunID
+	b.Ours = isOurs
 	if errors.Is(h.Unread, engine.ErrImagined) {
 		return observation, h.Unread
 	}

@@ -120,11 +120,8 @@ func (a swapArgs) observeOwnHost(ctx context.Context, l engine.Look) (s swapStat
 		return s, err
 	}
 	s.Whole = ok && m.Run == l.RunID && m.WALDir == ptr.Or(a.WALDir, "")
-	if m, ok, err = provenance.ReadMarker(ctx, l.Host, dir); err != nil {
-		return s, err
-	}
-	s.Ours = ok && m.Run == l.RunID
-	return s, nil
+	s.Ours, err = provenance.IsRestoredBy(ctx, l.Host, dir, l.RunID)
+	return s, err
 }
 
 // observePlaces reads what exists at the paths that are renamed.
@@ -259,11 +256,11 @@ func settleSwap(ctx context.Context, l engine.Look, a swapArgs, before swapState
 }
 
 func verifySwap(ctx context.Context, l engine.Look, a swapArgs, r swapResults) error {
-	m, ok, err := provenance.ReadMarker(ctx, l.Host, r.DataDir)
+	isOurs, err := provenance.IsRestoredBy(ctx, l.Host, r.DataDir, l.RunID)
 	switch {
 	case err != nil:
 		return err
-	case !ok || m.Run != l.RunID:
+	case !isOurs:
 		return fmt.Errorf("%s does not have the restored data", r.DataDir)
 	}
 	if a.WALDir != nil {
