@@ -14,18 +14,32 @@ import (
 
 var domainUsers = []string{"first.last@corp.test", `CORP\admin`, "corp+admin"}
 
+// addRootAliases gives root further names, for this server alone. The server gets a copy of all of /etc, because the
+// kernel detaches a mount on /etc/passwd as soon as the useradd of another test replaces that file.
+func addRootAliases(t *testing.T, s *server, names []string) {
+	t.Helper()
+	etc := filepath.Join(s.dir, "etc")
+	// Unlike cp, this pipe does not fail if another test removes a file meanwhile.
+	out, err := exec.Command("sh", "-c", `mkdir "$0" && tar -C /etc -c . | tar -C "$0" -x`, etc).CombinedOutput()
+	if err != nil {
+		t.Fatalf("copying /etc: %v: %s", err, out)
+	}
+	passwd := filepath.Join(etc, "passwd")
+	users := readFile(t, passwd)
+	for _, name := range names {
+		users += name + ":*:0:0::/:/bin/sh\n"
+	}
+	writeFile(t, passwd, users)
+	mountOver(t, s, etc, "/etc")
+}
+
 func TestDomainUsers(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		skipNotRoot(t)
 	}
 	s := startServer(t)
-	users := readFile(t, "/etc/passwd")
-	for _, name := range domainUsers {
-		users += name + ":*:0:0::/:/bin/sh\n"
-	}
-	writeFile(t, filepath.Join(s.dir, "passwd"), users)
-	mountOver(t, s, filepath.Join(s.dir, "passwd"), "/etc/passwd")
+	addRootAliases(t, s, domainUsers)
 	for i, name := range domainUsers {
 		c := s.config()
 		c.User = name

@@ -47,7 +47,7 @@ while :; do
 done
 `
 
-// mountOver replaces a file for the server alone, which has its own mounts.
+// mountOver replaces a file or directory for the server alone, which has its own mounts.
 func mountOver(t *testing.T, s *server, file, target string) {
 	t.Helper()
 	mount := conn.Command{Argv: []string{"mount", "--bind", file, target}}
