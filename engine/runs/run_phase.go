@@ -302,7 +302,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 	})
 	for _, t := range p.allTasks() {
 		if _, ok := s.Tasks[t.Name]; !ok {
-			s.Tasks[t.Name] = evaluate.SkippedResults(t)
+			s.Tasks[t.Name] = p.past.UnreachedResults(p.prefix, t)
 		}
 	}
 	defer func() { p.incomplete = false }()

@@ -55,6 +55,32 @@ func (f *State) unfinishedResults(t *engine.Task, address string) cty.Value {
 	return f.FailedResults(t, address)
 }
 
+// rememberTouchedLoops notes which of a failed phase's loops may have changed something.
+func (f *State) rememberTouchedLoops(loops map[string][]string) {
+	for task, keys := range loops {
+		for address := range f.traces {
+			if evaluate.BelongsTo(address, []string{task}) && !f.IsUntouched(address) {
+				f.touchedLoops[task] = keys
+			}
+		}
+	}
+}
+
+// UnreachedResults returns what the cleanup of a phase sees of a task that this attempt has not reached. A loop keeps
+// its keys if an earlier attempt may have changed something, because a rescue takes a loop without rounds as proof that
+// the run has changed nothing there. A restore would then start the old members beside the restored ones.
+func (f *State) UnreachedResults(prefix string, t *engine.Task) cty.Value {
+	if !t.Looping() {
+		return evaluate.SkippedResults(t)
+	}
+	keys := f.touchedLoops[prefix+"task."+t.Name]
+	results := map[string]cty.Value{}
+	for _, key := range keys {
+		results[key] = evaluate.NullResults(t, outcome.Skipped)
+	}
+	return evaluate.LoopResults(t, keys, results)
+}
+
 // RestoreResults puts the recorded results of a task into s, without running anything.
 func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) error {
 	base := prefix + "task." + t.Name
@@ -77,8 +103,12 @@ func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) e
 		s.Tasks[t.Name] = v
 		return err
 	}
+	keys, isReached := f.Loops[base]
+	if !isReached {
+		s.Tasks[t.Name] = f.UnreachedResults(prefix, t)
+		return nil
+	}
 	results := map[string]cty.Value{}
-	keys := f.Loops[base]
 	for _, k := range keys {
 		v, err := one(fmt.Sprintf("%s[%q]", base, k))
 		if err != nil {

@@ -30,6 +30,7 @@ type State struct {
 	gone         map[string]bool        // tasks that were done, and whose effect was lost
 	earlier      map[string]Attempt     // the last change of each task in the failed attempts of its phase
 	traces       map[string]trace
+	touchedLoops map[string][]string // the keys of each loop that may have changed something in a failed attempt of its phase
 	Loops        map[string][]string // the keys of each loop that was begun; never nil
 	Answers      map[string]AnswerLine
 	asked        []Answer        // every answer, in order
@@ -65,7 +66,7 @@ func NewState() *State {
 		Done: map[string]DoneLine{}, Open: map[string]IntentLine{}, Phases: map[string]PhaseLine{},
 		Args: map[string]journal.Value{}, Loops: map[string][]string{}, Answers: map[string]AnswerLine{},
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
-		traces: map[string]trace{}, earlier: map[string]Attempt{},
+		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
 	}
 }
 

@@ -45,6 +45,7 @@ func (f *State) forgetPhase(l PhaseLine) {
 		_, stays := still[address]
 		return stays || !evaluate.BelongsTo(address, l.Tasks)
 	})
+	f.rememberTouchedLoops(past.loops)
 	DeleteTasks(f.Answers, l.Tasks)
 	DeleteTasks(f.Phases, l.Tasks)
 	for address := range still {
