@@ -119,10 +119,7 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 		}
 		x.changed = false
 		err = x.beginHooks(ctx, due.host)
-		x.round.arrive(err)
-		if err == nil {
-			err = x.round.awaitOthers(ctx)
-		}
+		err = x.awaitHooksOfOthers(ctx, err)
 		if err != nil {
 			return cty.NilVal, engine.Tag(err, errBlockedByHook)
 		}
@@ -131,6 +128,21 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 		}
 		x.began = x.env.now()
 	}
+}
+
+// awaitHooksOfOthers returns the error of this round's hooks, or else waits for those of the parallel rounds. Only the
+// round that has failed first prints an error, because the failed task of a hook has printed its own.
+func (x *taskRun) awaitHooksOfOthers(ctx context.Context, err error) error {
+	isInGroup := !x.round.hasArrived
+	x.round.arrive(err)
+	if err == nil {
+		err = x.round.awaitOthers(ctx)
+	}
+	repeatsOtherRound := err != nil && isInGroup && !x.round.hasFailedFirst
+	if repeatsOtherRound && !errors.Is(err, ErrInterrupted) {
+		return engine.Tag(err, errNotStarted)
+	}
+	return err
 }
 
 // releaseMembers lets the pairs end that the task has held open.

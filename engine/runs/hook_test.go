@@ -330,5 +330,12 @@ func TestHookOfParallelRoundFails(t *testing.T) {
 	b.failStep("drain b")
 	wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitFailed)
 	want(t, "effects", b.effects("drain a", "stop a", "stop b"), "drain a=1 stop a=0 stop b=0")
+	var reported []string
+	for _, e := range b.events {
+		if e.Kind == TaskEnd && e.Diagnostics.HasErrors() && !IsHook(e.Address) {
+			reported = append(reported, e.Address)
+		}
+	}
+	want(t, "rounds with an error", strings.Join(reported, " "), `task.stop["b"]`)
 	b.checkPairs()
 }

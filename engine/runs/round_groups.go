@@ -26,10 +26,11 @@ type roundGroup struct {
 
 // groupedRound is one round in its group.
 type groupedRound struct {
-	groups     *roundGroups
-	task       string
-	group      *roundGroup
-	hasArrived bool
+	groups         *roundGroups
+	task           string
+	group          *roundGroup
+	hasArrived     bool
+	hasFailedFirst bool // its error is that of the group
 }
 
 func (gs *roundGroups) join(task string) *groupedRound {
@@ -59,6 +60,7 @@ func (r *groupedRound) arrive(err error) {
 	r.hasArrived = true
 	if r.group.err == nil {
 		r.group.err = err
+		r.hasFailedFirst = err != nil
 	}
 	r.group.unready--
 	if r.group.unready == 0 {
