@@ -121,9 +121,23 @@ func (x *comparison) compareEnds() {
 	case strings.Contains(f.Address, "task.fails"): // it is made to fail
 	case slices.ContainsFunc(x.plan.Entries, func(e runs.Entry) bool { return leavesOpen(&e, f) || e.Address == f.Address && refuses(&e, f.Cause) }):
 		// The plan said that this is checked during the run, or that the task is refused if it runs.
+	case x.isInOpenCondition(f):
 	default:
 		x.report(f.Address, "stopped the run, and the plan did not say so: %s", f.Cause)
 	}
+}
+
+// isInOpenCondition reports whether the run has failed in a condition that the plan has shown as known only during the
+// run. Such a condition may read a null result of a task that turns out to be skipped.
+func (x *comparison) isInOpenCondition(f *runs.Failure) bool {
+	isOpen := slices.ContainsFunc(x.plan.Entries, func(e runs.Entry) bool { return e.Address == f.Address && e.Perhaps })
+	if !isOpen || f.Subject == nil {
+		return false
+	}
+	name := strings.TrimPrefix(f.Subject.File, x.c.work+"/")
+	lines := strings.Split(x.playbook.files[name], "\n")
+	line := f.Subject.Start.Line
+	return line <= len(lines) && strings.HasPrefix(strings.TrimSpace(lines[line-1]), "when = ")
 }
 
 // leavesOpen reports whether the plan said that what failed is known only during the run: the rounds
