@@ -192,11 +192,23 @@ func (s *story) typeCommand(text string) {
 	s.etcdplay(0, append(strings.Fields(m[1]), "--yes")...)
 }
 
+// checkWithBackups returns the records of check. A check waits only three seconds for a destination, which a login may
+// exceed on a busy machine. Such a check says nothing about the backups, and is repeated twice at most.
+func (s *story) checkWithBackups() (out []byte) {
+	for range 3 {
+		out, _ = s.command(s.t.Context(), "check", "--json").Output() // it also warns of the release
+		if !regexp.MustCompile(`backup destination \S+ did not answer within`).Match(out) {
+			break
+		}
+	}
+	return out
+}
+
 // finds has check find just this about timers, and returns what it says. With "", it must find nothing about
 // timers and backups.
 func (s *story) finds(code string) (said string) {
 	s.t.Helper()
-	out, _ := s.command(s.t.Context(), "check", "--json").Output() // it also warns of the release
+	out := s.checkWithBackups()
 	var codes []string
 	for line := range strings.Lines(string(out)) {
 		var record struct{ Data struct{ Code string } }
