@@ -68,9 +68,9 @@ func describeCause(e *operation.InventoryEdit) string {
 	case has("members"):
 		return "The members have changed."
 	case has("id"):
-		return "The cluster has a new ID."
+		return "The cluster's ID has changed."
 	case has("token"):
-		return "The cluster has a new token."
+		return "The cluster's token has changed."
 	case has("data_dir"):
 		return "The data has moved."
 	case has("auth"):
