@@ -51,6 +51,8 @@ func Find(ctx context.Context, r conn.Reader, u conn.Unit, unit string) ([]strin
 	for i, g := range reads {
 		switch {
 		case errors.Is(g.Err, fs.ErrNotExist):
+		case g.Path == u.FragmentPath && errors.Is(g.Err, engine.ErrImagined): // it exists, but the plan may rewrite it
+			fragment = g.Path
 		case u.Planned && errors.Is(g.Err, engine.ErrImagined): // the unit has the drop-ins of the plan
 		case i >= fragments && g.Err != nil:
 			return nil, g.Err
