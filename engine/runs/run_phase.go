@@ -1,20 +1,16 @@
 package runs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -84,7 +80,8 @@ type runPhase struct {
 	key   string
 	shown bool
 
-	incomplete bool // a change of the rescue that is running has failed
+	incomplete bool  // a change of the rescue that is running has failed
+	owedFor    error // the failure whose rescue this process could not finish before the phase began again
 
 	effects phaseEffects
 }
@@ -137,44 +134,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		p.emitEnd(outcome.StatusOf(err))
 		return err
 	}
-	err = p.judgeOpenCommands(err)
-	if !p.mayCleanUp(ctx, err) {
-		p.noteSkippedCleanup(s)
-		p.emitEnd(outcome.StatusOf(err))
-		return err
-	}
-	if serr := p.recordState(history.PhaseRescuing, err); serr != nil {
-		return serr
-	}
-	if _, cerr := p.cleanUp(ctx, s, err); cerr != nil {
-		return cerr
-	}
-	staysDone := slices.ContainsFunc(p.ph.Tasks, func(t *engine.Task) bool { return t.StaysDone })
-	if (p.closes() && len(p.undone) == 0) || staysDone {
-		p.emitEnd(Failed) // nothing was taken back
-	} else {
-		p.emitEnd(Rescued)
-	}
-	return err
-}
-
-// mayCleanUp reports whether rescue and always run after err. They do not if the journal
-// cannot be written, if the operator said to stop at once, or if it is not known whether the
-// last task took effect: without that knowledge they could do harm. After Ctrl-C, neither does a
-// rescue that only reads: it takes nothing back, and a resume would repeat the phase's changes.
-func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
-	if errors.Is(err, ErrInterrupted) && len(p.ph.Always) == 0 && !slices.ContainsFunc(p.ph.Rescue, evaluate.TaskMayChange) {
-		return false
-	}
-	if !p.hasCleanup() || ctx.Err() != nil {
-		return false
-	}
-	if errors.Is(err, ErrState) || errors.Is(err, errPaused) || p.lostLease(ctx, err) {
-		return false
-	}
-	effectUnknown := errors.Is(err, ErrUnknownEffect) || errors.Is(err, errConflict)
-	hasDrifted := errors.Is(err, errOtherPlaybook) || driftFindings(err) != nil
-	return !effectUnknown && !hasDrifted
+	return p.fail(ctx, s, err)
 }
 
 // checkWhen decides whether the phase is skipped. An earlier process's decision is kept.
@@ -252,7 +212,7 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for i := 0; i < len(p.ph.Tasks); i++ {
 		t := p.ph.Tasks[i]
 		address := p.prefix + "task." + t.Name
-		if p.closes() && !p.hasBegun(address) {
+		if p.closes() && !p.past.HasBegunOrPassed(address) {
 			return errAborted
 		}
 		if p.stopping() && !p.past.IsDone(address) {
@@ -288,90 +248,4 @@ func (p *runPhase) runAlways(ctx context.Context, s *engine.Scope) error {
 		}
 	}
 	return nil
-}
-
-// cleanUp runs rescue and always after cause. If one of these tasks fails, the others still
-// run; only a lost journal, drift or the operator ends it. stuck is the error of a failed
-// task that should have changed a member; nil if there is none.
-func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (stuck, err error) {
-	task, text := describeCause(cause)
-	inner := s.With(func(s *engine.Scope) {
-		s.Error = cty.ObjectVal(map[string]cty.Value{
-			"task": cty.StringVal(task), "message": cty.StringVal(p.scrub.String(text)),
-		})
-	})
-	for _, t := range p.allTasks() {
-		if _, ok := s.Tasks[t.Name]; !ok {
-			s.Tasks[t.Name] = p.past.UnreachedResults(p.prefix, t)
-		}
-	}
-	defer func() { p.incomplete = false }()
-	for i, t := range slices.Concat(p.ph.Rescue, p.ph.Always) {
-		if evaluate.IsWayBack(t) {
-			continue // it follows the phase
-		}
-		place := engine.InRescue
-		if i >= len(p.ph.Rescue) {
-			place = engine.InAlways
-		}
-		err := p.runTask(ctx, t, place, inner)
-		switch {
-		case errors.Is(err, ErrState) || driftFindings(err) != nil:
-			return nil, err
-		case ctx.Err() != nil:
-			return nil, fmt.Errorf("%w: %w", ErrInterrupted, ctx.Err())
-		case err != nil && evaluate.TaskMayChange(t):
-			p.incomplete = true
-			p.owing = append(p.owing, p.prefix+"task."+t.Name)
-			p.noteUnevaluated(t, err)
-			if slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID }) {
-				stuck = cmp.Or(stuck, err)
-			}
-		}
-	}
-	if p.back != nil {
-		p.back.isRescued = !p.incomplete
-	}
-	return stuck, p.recordState(history.PhaseFailed, cause)
-}
-
-// finishRescue runs the remaining rescue and always tasks of a phase.
-func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
-	p.emitStart()
-	l := p.past.Phases[p.key]
-	for _, t := range p.ph.Tasks {
-		if err := p.restoreResults(ctx, t, s); err != nil {
-			return err
-		}
-	}
-	cause := &taskError{address: l.Task, err: errors.New(l.Message)}
-	stuck, err := p.cleanUp(ctx, s, cause)
-	if err != nil {
-		return err
-	}
-	for _, t := range p.allTasks() {
-		delete(s.Tasks, t.Name)
-	}
-	p.emitEnd(Rescued)
-	return p.rescueBlocker(stuck)
-}
-
-// reopenRescue records that the rescue of a failed phase continues.
-func (p *runPhase) reopenRescue() error {
-	l := p.past.Phases[p.key]
-	return p.recordState(history.PhaseRescuing, &taskError{address: l.Task, err: errors.New(l.Message)})
-}
-
-// rescueBlocker returns the error of a phase that cannot begin again, because a member that
-// it has added could still not be removed; nil if it can. stuck is the error of a rescue task
-// that should have changed a member.
-func (p *runPhase) rescueBlocker(stuck error) error {
-	if stuck == nil || p.closes() {
-		return nil
-	}
-	tasks := lists.Map(p.ph.Tasks, func(t *engine.Task) string { return p.prefix + "task." + t.Name })
-	if len(p.past.MembersAddedBy(tasks)) == 0 {
-		return nil
-	}
-	return stuck
 }

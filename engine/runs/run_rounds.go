@@ -52,7 +52,7 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.
 	var first error
 	for i, r := range rs {
 		if values[i] == cty.NilVal {
-			values[i] = evaluate.NullResults(t, Skipped)
+			values[i] = p.resultsOfOmitted(t, r.Address)
 		}
 		results[r.Key] = values[i]
 		if first == nil || (errs[i] != nil && isConsequence(first) && !isConsequence(errs[i])) {
@@ -60,6 +60,20 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.
 		}
 	}
 	return results, first
+}
+
+// resultsOfOmitted returns the results of a round that this process has not begun. An earlier process may have run it.
+func (p *runPhase) resultsOfOmitted(t *engine.Task, address string) cty.Value {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.past.WasReached(address) {
+		return evaluate.NullResults(t, Skipped)
+	}
+	v, err := p.past.RecordedResults(t, address)
+	if err != nil { // the round may have had any effect
+		return evaluate.NullResults(t, Failed)
+	}
+	return v
 }
 
 // refuseToBegin returns the error of a round of a phase that does not begin, because the run is aborted or stopped.

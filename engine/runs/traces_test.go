@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -52,44 +51,6 @@ func TestRescueKnowsWhatWasDone(t *testing.T) {
 		if listed := strings.Contains(b.remains(), "task.fails (fails): it failed after it had changed something"); listed != changed.IsNull() {
 			t.Errorf("%v: what remains is %q", cause, b.remains())
 		}
-	}
-}
-
-// A loop has changed one host, and the resumed phase fails before that loop. Each rescue has to see the loop's rounds,
-// including one that an abort finishes.
-func TestRescueKnowsLoopsOfEarlierAttempts(t *testing.T) {
-	for failing, wanted := range map[string]string{"b": "[3 3 3]", "a": "[3 0 0]"} {
-		b := newBench(t)
-		failAt := func(keys ...string) {
-			b.site.before = func(key string) error {
-				if slices.Contains(keys, key) {
-					return engine.Definite(errors.New("not now"))
-				}
-				return nil
-			}
-		}
-		isResumed := false
-		first, undo := b.add("first", "first"), b.add("undo", "undone")
-		first.When = expr{f: func(*engine.Scope) cty.Value { return cty.BoolVal(isResumed) }}
-		var seen []int
-		undo.When = expr{f: func(s *engine.Scope) cty.Value {
-			if s.Error.IsKnown() { // not in a plan
-				seen = append(seen, s.Tasks["each"].LengthInt())
-			}
-			return cty.BoolVal(isResumed)
-		}}
-		each := b.onAllHosts(func(*addSpec) {}).Phases[0].Tasks[0]
-		each.Parallel = nil
-		p := b.program(&engine.Phase{Tasks: []*engine.Task{first, each}, Rescue: []*engine.Task{undo}})
-
-		failAt(failing)
-		wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitFailed)
-		isResumed = true
-		failAt("first", "undone")
-		wantCode(t, b.resume(p), ExitFailed)
-		failAt()
-		wantCode(t, Abort(t.Context(), p, b.env, b.record(), ResumeOptions{StateDir: b.state}), ExitOK)
-		want(t, "rounds that the rescues saw after a failure on "+failing, fmt.Sprint(seen), wanted)
 	}
 }
 

@@ -94,6 +94,15 @@ func CallValues(args cty.Value) cty.Value {
 	return cty.EmptyObjectVal
 }
 
+// UniformResults returns the results of a loop whose rounds all have the results v.
+func UniformResults(t *engine.Task, keys []string, v cty.Value) cty.Value {
+	results := map[string]cty.Value{}
+	for _, key := range keys {
+		results[key] = v
+	}
+	return LoopResults(t, keys, results)
+}
+
 // LoopResults returns the results of a looping task: a map by key, or an object if the
 // results of the rounds differ in type, as those of calls may.
 func LoopResults(t *engine.Task, keys []string, results map[string]cty.Value) cty.Value {

@@ -34,6 +34,22 @@ func (f *State) NoteTrace(line any) {
 // IsUntouched reports whether no attempt at the task can have had an effect.
 func (f *State) IsUntouched(address string) bool { return f.traces[address] == trace{} }
 
+// MayHaveChanged reports whether one of the tasks, one of their rounds or a task that they call may have had an
+// effect, since its phase began last.
+func (f *State) MayHaveChanged(tasks ...string) bool {
+	for address := range f.traces {
+		if evaluate.BelongsTo(address, tasks) && !f.IsUntouched(address) {
+			return true
+		}
+	}
+	return false
+}
+
+// WasReached reports whether the latest attempt of its phase has left any record of the task or round.
+func (f *State) WasReached(address string) bool {
+	return f.HasBegun(address) || hasTask(f.Loops, address) || hasTask(f.traces, address)
+}
+
 // FailedResults returns the results of a round that has failed.
 func (f *State) FailedResults(t *engine.Task, address string) cty.Value {
 	v := evaluate.NullResults(t, outcome.Failed)
@@ -58,10 +74,8 @@ func (f *State) unfinishedResults(t *engine.Task, address string) cty.Value {
 // rememberTouchedLoops notes which of a failed phase's loops may have changed something.
 func (f *State) rememberTouchedLoops(loops map[string][]string) {
 	for task, keys := range loops {
-		for address := range f.traces {
-			if evaluate.BelongsTo(address, []string{task}) && !f.IsUntouched(address) {
-				f.touchedLoops[task] = keys
-			}
+		if f.MayHaveChanged(task) {
+			f.touchedLoops[task] = keys
 		}
 	}
 }
@@ -73,33 +87,30 @@ func (f *State) UnreachedResults(prefix string, t *engine.Task) cty.Value {
 	if !t.Looping() {
 		return evaluate.SkippedResults(t)
 	}
-	keys := f.touchedLoops[prefix+"task."+t.Name]
-	results := map[string]cty.Value{}
-	for _, key := range keys {
-		results[key] = evaluate.NullResults(t, outcome.Skipped)
+	return evaluate.UniformResults(t, f.touchedLoops[prefix+"task."+t.Name], evaluate.NullResults(t, outcome.Skipped))
+}
+
+// RecordedResults returns the results of a round according to the run journal, whether or not the round has ended.
+func (f *State) RecordedResults(t *engine.Task, address string) (cty.Value, error) {
+	l, ok := f.Done[address]
+	if !ok {
+		return f.unfinishedResults(t, address), nil
 	}
-	return evaluate.LoopResults(t, keys, results)
+	if !l.HasResults() {
+		return evaluate.NullResults(t, l.Status), nil
+	}
+	v, err := l.Results.Decode()
+	if err != nil {
+		return cty.NilVal, outcome.Errorf(outcome.ErrState, "results of %s: %w", address, err)
+	}
+	return ConvertDone(t, l, v)
 }
 
 // RestoreResults puts the recorded results of a task into s, without running anything.
 func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) error {
 	base := prefix + "task." + t.Name
-	one := func(address string) (cty.Value, error) {
-		l, ok := f.Done[address]
-		if !ok {
-			return f.unfinishedResults(t, address), nil
-		}
-		if !l.HasResults() {
-			return evaluate.NullResults(t, l.Status), nil
-		}
-		v, err := l.Results.Decode()
-		if err != nil {
-			return cty.NilVal, outcome.Errorf(outcome.ErrState, "results of %s: %w", address, err)
-		}
-		return ConvertDone(t, l, v)
-	}
 	if !t.Looping() {
-		v, err := one(base)
+		v, err := f.RecordedResults(t, base)
 		s.Tasks[t.Name] = v
 		return err
 	}
@@ -110,7 +121,7 @@ func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) e
 	}
 	results := map[string]cty.Value{}
 	for _, k := range keys {
-		v, err := one(fmt.Sprintf("%s[%q]", base, k))
+		v, err := f.RecordedResults(t, fmt.Sprintf("%s[%q]", base, k))
 		if err != nil {
 			return err
 		}

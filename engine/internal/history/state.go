@@ -27,6 +27,7 @@ type State struct {
 	Args         map[string]journal.Value // of the last intent of each task
 	Phases       map[string]PhaseLine
 	Failed       map[string]failedPhase // by key, of phases that begin again
+	previous     map[string]failedPhase // by key, of phases that have begun again
 	gone         map[string]bool        // tasks that were done, and whose effect was lost
 	earlier      map[string]Attempt     // the last change of each task in the failed attempts of its phase
 	traces       map[string]trace
@@ -67,6 +68,7 @@ func NewState() *State {
 		Args: map[string]journal.Value{}, Loops: map[string][]string{}, Answers: map[string]AnswerLine{},
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
 		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
+		previous: map[string]failedPhase{},
 	}
 }
 
@@ -248,10 +250,7 @@ func (f *State) notePhase(address, name string) {
 
 // AddPhase notes a new state of a phase, and what follows from it for its tasks.
 func (f *State) AddPhase(l PhaseLine) {
-	before := f.Phases[l.Key].State
-	if l.State == PhaseBegun {
-		DeleteTasks(f.traces, f.Phases[l.Key].Tasks)
-	}
+	before := f.Phases[l.Key]
 	f.Phases[l.Key] = l
 	f.notePhase(l.Key, l.Name)
 	f.stages = append(f.stages, Stage{Key: l.Key, Name: l.Name, State: string(l.State), Task: l.Task, At: l.At})
@@ -286,6 +285,12 @@ func hasTask[V any](m map[string]V, task string) bool {
 // HasBegun reports whether anything is recorded of the task or of what it calls.
 func (f *State) HasBegun(address string) bool {
 	return hasTask(f.Done, address) || hasTask(f.Open, address)
+}
+
+// HasBegunOrPassed is HasBegun, and also true of a loop without rounds that the run has come to.
+func (f *State) HasBegunOrPassed(address string) bool {
+	keys, hasLooped := f.Loops[address]
+	return f.HasBegun(address) || (hasLooped && len(keys) == 0)
 }
 
 // IsDone reports whether the task, or round of one, is recorded as done.

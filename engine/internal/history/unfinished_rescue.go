@@ -13,20 +13,33 @@ import (
 // If a task of rescue or always fails, the others still run. Then something that it should
 // have undone remains, such as a member that was added and cannot be removed without a
 // quorum, and the phase cannot begin again beside it. So a resumed run first repeats the
-// failed tasks, with the results that the phase's tasks had.
+// failed tasks, with the results that the phase's tasks had. If they fail again, the phase
+// still begins again, because its own tasks may be the only cure. An attempt that then fails
+// without any change is withdrawn: it goes from "begun" to "failed" without a rescue of its
+// own, and the unfinished rescue of the attempt before it stays due.
 
 // failedPhase is what is recorded about the tasks of a phase when it fails.
 type failedPhase struct {
-	done  map[string]DoneLine
-	order []string
-	loops map[string][]string
+	done   map[string]DoneLine
+	order  []string
+	loops  map[string][]string
+	traces map[string]trace // set when the phase begins again
 }
 
 // changeState updates what is recorded about a phase's tasks after a new state of the phase.
-func (f *State) changeState(l PhaseLine, before PhaseState) {
+func (f *State) changeState(l, before PhaseLine) {
 	switch {
-	case l.State == PhaseRescuing && before == PhaseFailed:
+	case l.State == PhaseRescuing && before.State == PhaseFailed:
 		f.restorePhase(l.Key)
+	case l.State == PhaseBegun:
+		previous := f.Failed[l.Key]
+		previous.traces = DeleteTasks(f.traces, before.Tasks)
+		f.previous[l.Key] = previous
+		delete(f.Failed, l.Key)
+	case l.State == PhaseFailed && before.State == PhaseBegun: // the attempt is withdrawn
+		f.forgetPhase(l)
+		f.Failed[l.Key] = f.previous[l.Key]
+		maps.Copy(f.traces, f.previous[l.Key].traces)
 	case l.State == PhaseFailed:
 		f.forgetPhase(l)
 		f.rememberChanges(l.Remembers)

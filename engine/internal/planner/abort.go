@@ -48,7 +48,7 @@ func (w *planWalk) addPhaseHeading(ph *engine.Phase) {
 // returns errClosed.
 func (w *planWalk) planBegunTasks(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
 	for i, t := range ph.Tasks {
-		if !w.resumed.past.HasBegun(w.prefix + "task." + t.Name) {
+		if !w.resumed.past.HasBegunOrPassed(w.prefix + "task." + t.Name) {
 			w.number += len(ph.Tasks) - i
 			return errClosed
 		}
@@ -82,8 +82,12 @@ func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.
 		}
 	}))
 	for _, t := range ph.Tasks {
-		if w.resumed.past.IsOpen(w.prefix + "task." + t.Name) {
-			continue // its results are known only during the run
+		address := w.prefix + "task." + t.Name
+		if w.resumed.past.IsOpen(address) { // its results are known only during the run
+			if t.Looping() {
+				inner.Tasks[t.Name] = evaluate.UniformResults(t, w.resumed.past.Loops[address], evaluate.UnknownResults(t))
+			}
+			continue
 		}
 		if err := w.resumed.past.RestoreResults(w.prefix, t, inner); err != nil {
 			return err

@@ -383,12 +383,8 @@ func afterFailure(ph *engine.Phase, s *engine.Scope) *engine.Scope {
 		v := s.Tasks[t.Name]
 		switch {
 		case t.Looping() && v.IsKnown() && v.CanIterateElements() && v.LengthInt() > 0:
-			var keys []string
-			attrs := map[string]cty.Value{}
-			for key := range v.AsValueMap() {
-				keys, attrs[key] = append(keys, key), evaluate.UnknownResults(t)
-			}
-			inner.Tasks[t.Name] = evaluate.LoopResults(t, keys, attrs)
+			keys := slices.Collect(maps.Keys(v.AsValueMap()))
+			inner.Tasks[t.Name] = evaluate.UniformResults(t, keys, evaluate.UnknownResults(t))
 		case t.Looping():
 			inner.Tasks[t.Name] = v
 		default:
