@@ -250,7 +250,9 @@ func (m *move) requireNoFault() {
 			faults = append(faults, record.Data.Code)
 		}
 	}
-	if code > 1 || faults != nil || strings.Contains(out, m.from[0]) {
+	// An old host is a spare now, so check may propose it as a new member.
+	namesOldHost := strings.Contains(regexp.MustCompile(`new(=|":")[\w,-]+`).ReplaceAllString(out, ""), m.from[0])
+	if code > 1 || faults != nil || namesOldHost {
 		m.t.Fatalf("after a reboot, check ends with %d and finds %v:\n%s", code, faults, out)
 	}
 }
