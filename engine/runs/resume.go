@@ -220,8 +220,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 		staysSkipped := recorded.State == history.PhaseSkipped && recorded.Name == ph.Name && ph.When != nil
 		for _, t := range ph.Tasks {
 			name := prefix + "task." + t.Name
-			keys, hasLooped := r.past.Loops[name]
-			hadNoRounds := hasLooped && len(keys) == 0 && t.Looping()
+			hadNoRounds := r.past.HadNoRounds(name) && t.Looping()
 			beginsAgain := slices.Contains(recorded.Tasks, name)
 			known[name] = staysSkipped || hadNoRounds || beginsAgain
 			at[name] = len(names)

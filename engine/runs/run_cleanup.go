@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -24,7 +26,7 @@ func (p *runPhase) fail(ctx context.Context, s *engine.Scope, err error) error {
 		return err
 	}
 	err = p.judgeOpenCommands(err)
-	if !p.mayCleanUp(ctx, err) || p.stopsBeforeOpenTask(s, err) {
+	if !p.mayCleanUp(ctx, err) || p.postponeCleanup(err) {
 		p.noteSkippedCleanup(s)
 		p.emitEnd(outcome.StatusOf(err))
 		return err
@@ -67,20 +69,29 @@ func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
 	return !effectUnknown && !hasDrifted
 }
 
-// stopsBeforeOpenTask reports whether a resume has stopped before it has found out what became of a change that an
-// earlier process began. An abort cleans up all the same, since it is the last chance; see judgeOpenCommands.
-func (p *runPhase) stopsBeforeOpenTask(s *engine.Scope, err error) bool {
-	return !p.closes() && slices.ContainsFunc(p.ph.Tasks, func(t *engine.Task) bool {
-		_, isReached := s.Tasks[t.Name]
-		wasTried := isReached && !errors.Is(err, ErrInterrupted)
-		return !wasTried && p.past.MayBeRunning(p.prefix+"task."+t.Name)
+// postponeCleanup warns and returns true if a resume has stopped before it came to a change that an earlier process has
+// left open, in the phase or in a playbook that it calls. An abort cleans up all the same, since it is the last
+// chance; see judgeOpenCommands.
+func (p *runPhase) postponeCleanup(err error) bool {
+	unchecked := lists.Filter(slices.Sorted(maps.Keys(p.past.Open)), func(address string) bool {
+		wasTried := slices.Contains(p.triedOpen, address) && !errors.Is(err, ErrInterrupted)
+		return !wasTried && evaluate.BelongsTo(address, p.listAddresses()) && p.past.MayBeRunning(address)
 	})
+	if p.closes() || len(unchecked) == 0 {
+		return false
+	}
+	p.warn(engine.Diagnostic{
+		Severity: engine.Warning, Summary: "Cleanup postponed",
+		Detail: fmt.Sprintf("The cleanup of phase %q was not run, because it is not yet known whether %s took effect. "+
+			"The next resume or abort checks that first.", p.ph.Name, strings.Join(unchecked, ", ")),
+	})
+	return true
 }
 
-// isWithdrawn reports whether the failed attempt has changed nothing, and the rescue before it is still unfinished. A
+// isWithdrawn reports whether the failed attempt has tried no change, and the rescue before it is still unfinished. A
 // rescue with the results of this attempt would find nothing to undo, and the earlier one would be forgotten.
 func (p *runPhase) isWithdrawn() bool {
-	return p.owedFor != nil && !p.past.MayHaveChanged(p.listAddresses()...)
+	return p.owedFor != nil && !slices.ContainsFunc(p.listAddresses(), p.past.HasTriedChange)
 }
 
 // listAddresses returns the addresses of the phase's tasks, without those of its cleanup.

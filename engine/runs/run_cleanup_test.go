@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
@@ -63,9 +64,10 @@ func (b *bench) eachHost() *engine.Task {
 
 func TestAbortPassesLoopsWithoutRounds(t *testing.T) {
 	b := newBench(t)
+	list := cty.ListValEmpty(cty.String)
 	empty := func(name string) *engine.Task {
 		loop := b.add(name, name)
-		loop.ForEach = lit(cty.ListValEmpty(cty.String))
+		loop.ForEach = expr{f: func(*engine.Scope) cty.Value { return list }}
 		return loop
 	}
 	p := b.program(
@@ -73,8 +75,14 @@ func TestAbortPassesLoopsWithoutRounds(t *testing.T) {
 		&engine.Phase{Tasks: []*engine.Task{empty("within"), b.add("one", "one")}, Rescue: b.undoIfDone("one")},
 	)
 	b.cutOffAt(p, "one")
+	list = cty.ListVal([]cty.Value{cty.StringVal("new")})
+	plan, err := PlanAbort(t.Context(), p, b.env, b.record(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	entryAt(t, plan, "task.undo")
 	wantCode(t, b.abort(p), ExitOK)
-	want(t, "effects", b.effects("one", "undone"), "one=1 undone=1")
+	want(t, "effects", b.effects("before", "within", "one", "undone"), "before=0 within=0 one=1 undone=1")
 }
 
 func TestStoppedResumeLeavesOpenTask(t *testing.T) {
@@ -136,10 +144,13 @@ func TestAbortPlanKnowsOpenLoop(t *testing.T) {
 func TestRescueStaysDueAfterAttemptsWithoutChange(t *testing.T) {
 	b := newBench(t)
 	isResumed := false
-	first := b.add("first", "first")
+	first := b.typed(func(s *addSpec) {
+		observeWith(s, func(engine.Look, string) error { return errors.New("it cannot be read") })
+	})
+	first.Name = "first"
 	first.When = expr{f: func(*engine.Scope) cty.Value { return cty.BoolVal(isResumed) }}
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{first, b.add("one", "one"), b.add("two", "two")}, Rescue: b.undoIfDone("one")})
-	b.failAt("first", "two", "undone")
+	b.failAt("two", "undone")
 	wantCode(t, b.run(p), ExitFailed)
 	isResumed = true
 	wantCode(t, b.resume(p), ExitFailed)
@@ -175,4 +186,86 @@ func TestRescueKnowsLoopsOfEarlierAttempts(t *testing.T) {
 		wantCode(t, b.abort(p), ExitOK)
 		want(t, "rounds that the rescues saw after a failure on "+failing, fmt.Sprint(seen), wanted)
 	}
+}
+
+// A command may fail halfway, so its attempt needs the always tasks although an earlier rescue is unfinished.
+func TestAttemptThatTriedAChangeIsCleanedUp(t *testing.T) {
+	b := newBench(t)
+	p := b.program(&engine.Phase{
+		Tasks:  []*engine.Task{b.add("one", "one")},
+		Rescue: []*engine.Task{b.add("undo", "undone")},
+		Always: []*engine.Task{b.add("last", "last")},
+	})
+	b.failAt("one", "undone")
+	wantCode(t, b.run(p), ExitFailed)
+	b.events = nil
+	wantCode(t, b.resume(p), ExitFailed)
+	if ends := b.ends(); strings.Count(ends, "last ok") != 2 {
+		t.Errorf("want the always task for both attempts, got %s", ends)
+	}
+}
+
+// callOf returns a task that calls a playbook with this one phase.
+func (b *bench) callOf(ph *engine.Phase, args map[string]engine.Expr) *engine.Task {
+	args["source"] = str("inner.hcl")
+	call := task(callType, "call", args)
+	call.Call = &engine.Call{Source: "inner.hcl", Bind: func(cty.Value, *engine.Scope) (*engine.Program, engine.Diagnostics) {
+		return b.program(ph), nil
+	}}
+	return call
+}
+
+// The caller's cleanup would make the call count as not run, and the cleanup within the call would be lost.
+func TestCallerPostponesItsCleanupToo(t *testing.T) {
+	b := newBench(t)
+	isBroken := false
+	each := b.eachHost()
+	each.Parallel = brokenIf{lit(cty.NumberIntVal(1)), &isBroken}
+	inner := &engine.Phase{Tasks: []*engine.Task{each, b.add("one", "one")}, Rescue: b.undoIfDone("one")}
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.callOf(inner, map[string]engine.Expr{})}, Always: []*engine.Task{b.add("last", "last")}})
+	b.cutOffAt(p, "one")
+	isBroken = true
+	if b.resume(p).Err == nil {
+		t.Fatal("the resume has succeeded")
+	}
+	want(t, "effects of the resume", b.effects("undone", "last"), "undone=0 last=0")
+	isBroken = false
+	wantCode(t, b.abort(p), ExitOK)
+	want(t, "effects of the abort", b.effects("undone", "last"), "undone=1 last=1")
+}
+
+// brokenIf is an expression that cannot be evaluated while isBroken is set.
+type brokenIf struct {
+	engine.Expr
+	isBroken *bool
+}
+
+func (e brokenIf) Eval(s *engine.Scope) (cty.Value, engine.Diagnostics) {
+	if *e.isBroken {
+		return cty.DynamicVal, engine.Diagnostics{{Severity: engine.Error, Summary: "Broken"}}
+	}
+	return e.Expr.Eval(s)
+}
+
+func TestRepeatedWayBackForgetsItsTasks(t *testing.T) {
+	b := newBench(t)
+	var seen []string
+	undo := b.add("undo", "undone")
+	undo.When = expr{f: func(s *engine.Scope) cty.Value {
+		if s.Error.IsKnown() { // not in a plan
+			seen = append(seen, s.Tasks["two"].GetAttr("status").AsString())
+		}
+		return cty.True
+	}}
+	first := b.eachHost()
+	isBroken := false
+	first.Parallel = brokenIf{lit(cty.NumberIntVal(1)), &isBroken}
+	inner := &engine.Phase{Tasks: []*engine.Task{first, b.add("two", "two"), b.add("three", "three")}, Rescue: []*engine.Task{undo}}
+	back := b.callOf(inner, map[string]engine.Expr{"way_back": str("go back")})
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one")}, Rescue: []*engine.Task{back}})
+	b.failAt("one", "three")
+	wantCode(t, b.run(p), ExitFailed)
+	isBroken = true
+	b.abort(p)
+	want(t, "what the rescues saw", strings.Join(seen, " "), "ok skipped")
 }

@@ -212,7 +212,11 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for i := 0; i < len(p.ph.Tasks); i++ {
 		t := p.ph.Tasks[i]
 		address := p.prefix + "task." + t.Name
-		if p.closes() && !p.past.HasBegunOrPassed(address) {
+		if p.closes() && p.past.HadNoRounds(address) { // its list may have elements by now
+			s.Tasks[t.Name] = evaluate.SkippedResults(t)
+			continue
+		}
+		if p.closes() && !p.hasBegun(address) {
 			return errAborted
 		}
 		if p.stopping() && !p.past.IsDone(address) {

@@ -148,7 +148,13 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 		return x.readAgain(ctx)
 	}
 	v, err := x.runUnfinished(ctx)
-	if _, isOpen := x.openIntent(); isOpen && errors.Is(err, errLostResult) { // so it cannot be settled
+	if _, isOpen := x.openIntent(); !isOpen {
+		return v, err
+	}
+	x.mu.Lock()
+	x.triedOpen = append(x.triedOpen, x.address)
+	x.mu.Unlock()
+	if errors.Is(err, errLostResult) { // so it cannot be settled
 		if x.closes() && x.place == engine.InPhase {
 			return cty.NilVal, errLeft
 		}

@@ -61,24 +61,25 @@ type runner struct {
 	assumed sync.Map // the addresses for which Env.AssumeDone has been used
 	answers []string // the flags that repeat the operator's decisions on commands and results; guarded by confirming
 
-	mu       sync.Mutex
-	journal  *journal.Journal
-	world    *world.World
-	seen     time.Time // when the cluster was surveyed last
-	moved    time.Time // when a task last began to stop a member, or changed who serves
-	quiet    time.Time // see engine.Look
-	seenWake int       // how often the process had been suspended before that
-	opaque   bool      // a task has run a command, which may have changed anything
-	recorded time.Time // when the last line was written
-	exposure history.Exposure
-	served   map[string]bool // by ID, members that were seen to serve
-	missed   map[string]bool // by ID, members that are reported as lost
-	down     map[string]bool // hosts whose member a task is stopping; true after that task has failed
-	sent     bool            // an intent was written by this process
-	undone   []string        // tasks of rescue and always that changed something
-	spared   []string        // those that were skipped, because somebody else has added the member
-	owing    []string        // tasks of rescue and always that should have changed something, and failed
-	skipped  []string        // those that were not run after a failure, because that was not safe
+	mu        sync.Mutex
+	journal   *journal.Journal
+	world     *world.World
+	seen      time.Time // when the cluster was surveyed last
+	moved     time.Time // when a task last began to stop a member, or changed who serves
+	quiet     time.Time // see engine.Look
+	seenWake  int       // how often the process had been suspended before that
+	opaque    bool      // a task has run a command, which may have changed anything
+	recorded  time.Time // when the last line was written
+	exposure  history.Exposure
+	served    map[string]bool // by ID, members that were seen to serve
+	missed    map[string]bool // by ID, members that are reported as lost
+	down      map[string]bool // hosts whose member a task is stopping; true after that task has failed
+	sent      bool            // an intent was written by this process
+	undone    []string        // tasks of rescue and always that changed something
+	spared    []string        // those that were skipped, because somebody else has added the member
+	triedOpen []string        // open tasks of earlier processes that this one has come to
+	owing     []string        // tasks of rescue and always that should have changed something, and failed
+	skipped   []string        // those that were not run after a failure, because that was not safe
 
 	results  map[string]cty.Value // by address, as this process knows them: with secrets, and unknown where lost
 	outdated []string             // see noteOutdated

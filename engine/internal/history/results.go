@@ -34,11 +34,14 @@ func (f *State) NoteTrace(line any) {
 // IsUntouched reports whether no attempt at the task can have had an effect.
 func (f *State) IsUntouched(address string) bool { return f.traces[address] == trace{} }
 
-// MayHaveChanged reports whether one of the tasks, one of their rounds or a task that they call may have had an
-// effect, since its phase began last.
-func (f *State) MayHaveChanged(tasks ...string) bool {
+// HasTriedChange reports whether the task, one of its rounds or a task that it calls has tried a change, since its phase
+// began last.
+func (f *State) HasTriedChange(task string) bool { return hasTask(f.traces, task) }
+
+// mayHaveChanged is HasTriedChange without the attempts that are known to have had no effect.
+func (f *State) mayHaveChanged(task string) bool {
 	for address := range f.traces {
-		if evaluate.BelongsTo(address, tasks) && !f.IsUntouched(address) {
+		if evaluate.BelongsTo(address, []string{task}) && !f.IsUntouched(address) {
 			return true
 		}
 	}
@@ -47,7 +50,7 @@ func (f *State) MayHaveChanged(tasks ...string) bool {
 
 // WasReached reports whether the latest attempt of its phase has left any record of the task or round.
 func (f *State) WasReached(address string) bool {
-	return f.HasBegun(address) || hasTask(f.Loops, address) || hasTask(f.traces, address)
+	return f.HasBegun(address) || hasTask(f.Loops, address) || f.HasTriedChange(address)
 }
 
 // FailedResults returns the results of a round that has failed.
@@ -74,7 +77,7 @@ func (f *State) unfinishedResults(t *engine.Task, address string) cty.Value {
 // rememberTouchedLoops notes which of a failed phase's loops may have changed something.
 func (f *State) rememberTouchedLoops(loops map[string][]string) {
 	for task, keys := range loops {
-		if f.MayHaveChanged(task) {
+		if f.mayHaveChanged(task) {
 			f.touchedLoops[task] = keys
 		}
 	}

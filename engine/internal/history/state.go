@@ -287,10 +287,10 @@ func (f *State) HasBegun(address string) bool {
 	return hasTask(f.Done, address) || hasTask(f.Open, address)
 }
 
-// HasBegunOrPassed is HasBegun, and also true of a loop without rounds that the run has come to.
-func (f *State) HasBegunOrPassed(address string) bool {
+// HadNoRounds reports whether the run has passed the task as a loop without rounds, of which HasBegun knows nothing.
+func (f *State) HadNoRounds(address string) bool {
 	keys, hasLooped := f.Loops[address]
-	return f.HasBegun(address) || (hasLooped && len(keys) == 0)
+	return hasLooped && len(keys) == 0
 }
 
 // IsDone reports whether the task, or round of one, is recorded as done.

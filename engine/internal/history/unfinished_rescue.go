@@ -15,7 +15,7 @@ import (
 // quorum, and the phase cannot begin again beside it. So a resumed run first repeats the
 // failed tasks, with the results that the phase's tasks had. If they fail again, the phase
 // still begins again, because its own tasks may be the only cure. An attempt that then fails
-// without any change is withdrawn: it goes from "begun" to "failed" without a rescue of its
+// before any change is withdrawn: it goes from "begun" to "failed" without a rescue of its
 // own, and the unfinished rescue of the attempt before it stays due.
 
 // failedPhase is what is recorded about the tasks of a phase when it fails.

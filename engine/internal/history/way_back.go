@@ -47,6 +47,7 @@ func (f *State) AddWayBack(l WayBackLine) {
 	tasks := []string{l.Task}
 	DeleteTasks(f.Done, tasks)
 	DeleteTasks(f.Loops, tasks)
+	DeleteTasks(f.traces, tasks)
 	DeleteTasks(f.Phases, tasks)
 	DeleteTasks(f.Failed, tasks)
 	DeleteTasks(f.earlier, tasks)

@@ -48,7 +48,8 @@ func (w *planWalk) addPhaseHeading(ph *engine.Phase) {
 // returns errClosed.
 func (w *planWalk) planBegunTasks(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
 	for i, t := range ph.Tasks {
-		if !w.resumed.past.HasBegunOrPassed(w.prefix + "task." + t.Name) {
+		address := w.prefix + "task." + t.Name
+		if !w.resumed.past.HasBegun(address) && !w.resumed.past.HadNoRounds(address) {
 			w.number += len(ph.Tasks) - i
 			return errClosed
 		}

@@ -19,6 +19,10 @@ import (
 func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) (err error) {
 	address := w.prefix + "task." + t.Name
 	defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { err = w.stopPlan(nil, d) })
+	if w.isAbort() && place == engine.InPhase && w.resumed.past.HadNoRounds(address) {
+		s.Tasks[t.Name] = evaluate.SkippedResults(t)
+		return nil
+	}
 	var begun []string
 	if w.resumed != nil {
 		begun = w.resumed.past.Loops[address]
