@@ -34,12 +34,14 @@ func keysCommand(ts *testscript.TestScript, neg bool, args []string) {
 	count, notNumber := strconv.Atoi(args[1])
 	switch {
 	case args[0] == "put" && len(args) == 3:
+		awaitLeader(ctx, client)
 		_, err = client.Put(ctx, args[1], args[2])
 	case args[0] == "get" && len(args) == 2:
 		err = printValue(ctx, ts, client, args[1], !neg)
 	case args[0] == "list" && len(args) == 2:
 		err = printKeys(ctx, ts, client, args[1])
 	case args[0] == "write" && notNumber == nil:
+		awaitLeader(ctx, client)
 		err = writeKeys(ctx, client, count)
 	case args[0] == "read" && notNumber == nil:
 		if err = checkKeys(ctx, client, count); err == nil && len(hosts) > 0 {
@@ -52,6 +54,12 @@ func keysCommand(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("the cluster has not answered within %s: %v", answerTimeout, err)
 	}
 	ts.Check(err)
+}
+
+// awaitLeader waits for the election that follows a stop of the leader. Until then, a write is forwarded to the stopped
+// member and times out. The client repeats a read by itself, while a repeated write could be applied twice.
+func awaitLeader(ctx context.Context, c *clientv3.Client) {
+	_, _ = c.Get(ctx, keyPrefix) // the write reports whatever is still wrong
 }
 
 // printValue prints the value of a key. It is an error if the key is missing and wanted, or the reverse.
