@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/binarytest"
 )
 
 // bootReleases starts a cluster of processes of genuine releases of etcd, one for each member.
@@ -75,11 +76,12 @@ func TestVersions(t *testing.T) {
 	t.Parallel()
 	c := bootReleases(t, "3.5", "3.5", "3.6")
 	c.awaitVersion("3.5.0")
+	older, newer := binarytest.AskVersion(t, c.nodes[0].process.Path), binarytest.AskVersion(t, c.nodes[2].process.Path)
 	r := c.health(true)
-	if !r.OK || r.Version != "3.5.0" || strings.Join(r.Versions, " ") != "3.5.35 3.6.16" || r.HashEqual == nil || !*r.HashEqual {
+	if !r.OK || r.Version != "3.5.0" || strings.Join(r.Versions, " ") != older+" "+newer || r.HashEqual == nil || !*r.HashEqual {
 		t.Errorf("two releases: got %+v", r)
 	}
-	for i, want := range []MemberHealth{{Version: "3.5.35"}, {Version: "3.5.35"}, {Version: "3.6.16", StorageVersion: "3.5.0"}} {
+	for i, want := range []MemberHealth{{Version: older}, {Version: older}, {Version: newer, StorageVersion: "3.5.0"}} {
 		if got := r.Members[i]; got.Version != want.Version || got.StorageVersion != want.StorageVersion {
 			t.Errorf("two releases: %s has %q, %q, want %q, %q", got.Name, got.Version, got.StorageVersion, want.Version, want.StorageVersion)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/binarytest"
 	"github.com/etcdplay/etcdplay/tasks/program"
 )
 
@@ -177,10 +178,11 @@ func TestRunning(t *testing.T) {
 		_ = cmd.Wait() // it was killed
 	}()
 	host.pid = cmd.Process.Pid
+	older, newer := binarytest.AskVersion(t, from+"/etcd"), binarytest.AskVersion(t, to+"/etcd")
 	for _, c := range []struct{ version, source, want string }{
-		{"3.5.35", from, "false, restart false"},
-		{"3.6.16", to, "true, restart true"},
-		{"3.6.16", to, "false, restart true"},
+		{older, from, "false, restart false"},
+		{newer, to, "true, restart true"},
+		{newer, to, "false, restart true"},
 	} {
 		r, _, err := run(t, program.Program(), host, nil, install(c.version, c.source+"/etcd"))
 		if err != nil {
