@@ -86,12 +86,14 @@ func (b *bridge) Close() error {
 	return nil
 }
 
-// bridgeScript becomes the bridge, if the host has one.
+// bridgeScript becomes the bridge, if the host has one. It says "unbooted" if systemd is not the host's init.
 const bridgeScript = `PATH=` + programPath + ` LC_ALL=C
 export PATH LC_ALL
 cd /
 if command -v systemd-stdio-bridge >/dev/null; then
-	printf '\n%s bridge\n' "$READY"
+	word=bridge
+	[ -d /run/systemd/system ] || word=unbooted
+	printf '\n%s %s\n' "$READY" $word
 	exec systemd-stdio-bridge
 fi
 printf '\n%s none\n' "$READY"
@@ -103,7 +105,7 @@ func (h *Host) dialBus(ctx context.Context) (*dbus.Conn, error) {
 	if err != nil {
 		return nil, asUnreachable(err)
 	}
-	if s.readyWord != "bridge" {
+	if s.readyWord == "none" {
 		s.close()
 		return nil, errNoBridge
 	}
@@ -127,6 +129,9 @@ func (h *Host) dialBus(ctx context.Context) (*dbus.Conn, error) {
 	}
 	if err != nil {
 		s.close()
+		if s.readyWord == "unbooted" {
+			return nil, fmt.Errorf("%w: systemd is not running on the host", conn.ErrUnsupported)
+		}
 		return nil, fmt.Errorf("%w: connect to systemd: %w", conn.ErrUnreachable, err)
 	}
 	h.bus.raw.Store(raw)

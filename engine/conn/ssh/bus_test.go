@@ -1,0 +1,29 @@
+package ssh_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// A container or a NAS may have systemd's binaries and another init. Its files and commands are still within reach.
+func TestHostWithoutRunningSystemd(t *testing.T) {
+	t.Parallel()
+	findProgram(t, "systemd-stdio-bridge")
+	s := startServer(t)
+	if exists("/run/systemd/system") || exists("/run/dbus/system_bus_socket") {
+		if s.user != "root" {
+			skipNotRoot(t)
+		}
+		for _, dir := range []string{"/run/systemd", "/run/dbus"} {
+			if exists(dir) {
+				mountOver(t, s, t.TempDir(), dir)
+			}
+		}
+	}
+	_, err := open(t, s.config()).Unit(t.Context(), "etcd.service")
+	if !errors.Is(err, conn.ErrUnsupported) || errors.Is(err, conn.ErrUnreachable) {
+		t.Errorf("got %v, want that units are not supported", err)
+	}
+}
