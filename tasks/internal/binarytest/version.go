@@ -1,5 +1,5 @@
-// Package binarytest asks genuine etcd binaries about themselves, for the tests of task types. It imports no task type,
-// so that the tests of any of them can use it.
+// Package binarytest asks genuine etcd binaries about themselves, for the tests of task types. It must not know any task
+// type, so that the tests of any of them can use it.
 package binarytest
 
 import (
