@@ -18,7 +18,7 @@ func TestAbortNamesSkippedCleanup(t *testing.T) {
 	off := b.add("off", "off")
 	off.When = lit(cty.False)
 	p := b.program(&engine.Phase{Name: "patch", Tasks: []*engine.Task{blind}, Always: []*engine.Task{off, b.add("undrain", "undrain")}})
-	b.cutOff(t, p)
+	b.cutOff(t, p, "one")
 	o := b.abort(p)
 	wantCode(t, o, ExitCode(ErrUnknownEffect))
 	if !strings.Contains(o.Failure.Cause, "skipped: task.undrain") || o.Failure.GoOn != "" || b.record().State != RunAborted {

@@ -105,10 +105,10 @@ func (b *bench) abort(p *engine.Program) Outcome {
 	return Abort(b.t.Context(), p, b.env, b.record(), ResumeOptions{StateDir: b.state})
 }
 
-// failStep lets a step fail from now on, without an effect.
-func (b *bench) failStep(step string) {
+// failStep lets these steps, and no others, fail from now on, without an effect.
+func (b *bench) failStep(steps ...string) {
 	b.site.before = func(key string) error {
-		if key == step {
+		if slices.Contains(steps, key) {
 			return engine.Definite(errors.New("no answer"))
 		}
 		return nil

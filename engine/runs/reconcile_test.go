@@ -15,12 +15,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// cutOff runs p until the process ends at once in task.one, after its effect.
-func (b *bench) cutOff(t *testing.T, p *engine.Program) {
+// cutOff runs p until the process ends at once, after the change of this key.
+func (b *bench) cutOff(t *testing.T, p *engine.Program, key string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	b.site.after = func(string) error {
-		cancel()
+	b.site.after = func(changed string) error {
+		if changed == key {
+			cancel()
+		}
 		return ctx.Err()
 	}
 	wantCode(t, Run(ctx, p, b.env, nil, RunOptions{StateDir: b.state}), ExitInterrupted)
@@ -57,7 +59,7 @@ func TestResumeBelievesWhatItSees(t *testing.T) {
 				undo := task(b.site.addType(nil), "undo", map[string]engine.Expr{"key": str("undone"), "value": str("v")})
 				return b.program(&engine.Phase{Tasks: []*engine.Task{b.typed(tc.change), b.add("two", "two")}, Rescue: []*engine.Task{undo}})
 			}
-			b.cutOff(t, build())
+			b.cutOff(t, build(), "one")
 			o := b.resume(build())
 			wantCode(t, o, tc.code)
 			if !strings.Contains(o.Failure.Cause, tc.cause) {
@@ -129,7 +131,7 @@ func TestOpenTaskMustBeTheSame(t *testing.T) {
 				p.Phases[0].Tasks[0].On = onHost("a")
 				return p
 			}
-			b.cutOff(t, build())
+			b.cutOff(t, build(), "one")
 			p := build()
 			p.Digest = "d2"
 			tc.change(b, p)
@@ -149,7 +151,7 @@ func TestOpenTaskMustBeTheSame(t *testing.T) {
 func TestResumeIsKeptOff(t *testing.T) {
 	b := newBench(t)
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one"), b.add("two", "two")}})
-	b.cutOff(t, p)
+	b.cutOff(t, p, "one")
 	first := b.record()
 	var resumed Outcome
 	b.site.before = func(key string) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,34 +11,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 )
-
-// failAt makes the changes of these keys fail without an effect.
-func (b *bench) failAt(keys ...string) {
-	b.site.before = func(key string) error {
-		if slices.Contains(keys, key) {
-			return engine.Definite(errors.New("not now"))
-		}
-		return nil
-	}
-}
-
-// cutOffAt runs p until the process ends at once, after the change of this key.
-func (b *bench) cutOffAt(p *engine.Program, key string) {
-	b.t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	b.site.after = func(changed string) error {
-		if changed == key {
-			cancel()
-		}
-		return ctx.Err()
-	}
-	o := Run(ctx, p, b.env, nil, RunOptions{StateDir: b.state})
-	if !errors.Is(o.Err, ErrInterrupted) {
-		b.t.Fatalf("the run was not cut off: %v", o.Err)
-	}
-	b.site.after = nil
-}
 
 // resumeStopped resumes p for an operator who presses Ctrl-C at once.
 func (b *bench) resumeStopped(p *engine.Program) Outcome {
@@ -74,7 +45,7 @@ func TestAbortPassesLoopsWithoutRounds(t *testing.T) {
 		&engine.Phase{Tasks: []*engine.Task{empty("before")}},
 		&engine.Phase{Tasks: []*engine.Task{empty("within"), b.add("one", "one")}, Rescue: b.undoIfDone("one")},
 	)
-	b.cutOffAt(p, "one")
+	b.cutOff(t, p, "one")
 	list = cty.ListVal([]cty.Value{cty.StringVal("new")})
 	plan, err := PlanAbort(t.Context(), p, b.env, b.record(), false)
 	if err != nil {
@@ -88,7 +59,7 @@ func TestAbortPassesLoopsWithoutRounds(t *testing.T) {
 func TestStoppedResumeLeavesOpenTask(t *testing.T) {
 	b := newBench(t)
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one")}, Rescue: b.undoIfDone("one")})
-	b.cutOffAt(p, "one")
+	b.cutOff(t, p, "one")
 	wantCode(t, b.resumeStopped(p), ExitInterrupted)
 	want(t, "effects of the resume", b.effects("undone"), "undone=0")
 	wantCode(t, b.abort(p), ExitOK)
@@ -101,7 +72,7 @@ func TestStoppedResumeKeepsFinishedPhase(t *testing.T) {
 		&engine.Phase{Tasks: []*engine.Task{b.eachHost()}, Rescue: []*engine.Task{b.add("undo", "undone")}},
 		&engine.Phase{Tasks: []*engine.Task{b.add("one", "one")}},
 	)
-	b.cutOffAt(p, "one")
+	b.cutOff(t, p, "one")
 	wantCode(t, b.resumeStopped(p), ExitInterrupted)
 	wantCode(t, b.resume(p), ExitOK)
 	want(t, "effects", b.effects("a", "one", "undone"), "a=1 one=1 undone=0")
@@ -130,7 +101,7 @@ func TestAbortPlanKnowsOpenLoop(t *testing.T) {
 	undo := b.add("undo", "undone")
 	undo.When = expr{f: func(s *engine.Scope) cty.Value { return s.Tasks["each"].Length().Equals(cty.Zero) }}
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.eachHost()}, Rescue: []*engine.Task{undo}})
-	b.cutOffAt(p, "b")
+	b.cutOff(t, p, "b")
 	plan, err := PlanAbort(t.Context(), p, b.env, b.record(), false)
 	if err != nil {
 		t.Fatal(err)
@@ -150,12 +121,12 @@ func TestRescueStaysDueAfterAttemptsWithoutChange(t *testing.T) {
 	first.Name = "first"
 	first.When = expr{f: func(*engine.Scope) cty.Value { return cty.BoolVal(isResumed) }}
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{first, b.add("one", "one"), b.add("two", "two")}, Rescue: b.undoIfDone("one")})
-	b.failAt("two", "undone")
+	b.failStep("two", "undone")
 	wantCode(t, b.run(p), ExitFailed)
 	isResumed = true
 	wantCode(t, b.resume(p), ExitFailed)
 	wantCode(t, b.resume(p), ExitFailed)
-	b.failAt()
+	b.failStep()
 	wantCode(t, b.abort(p), ExitOK)
 	want(t, "effects", b.effects("one", "undone"), "one=1 undone=1")
 }
@@ -177,12 +148,12 @@ func TestRescueKnowsLoopsOfEarlierAttempts(t *testing.T) {
 		}}
 		p := b.program(&engine.Phase{Tasks: []*engine.Task{first, b.eachHost()}, Rescue: []*engine.Task{undo}})
 
-		b.failAt(failing)
+		b.failStep(failing)
 		wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitFailed)
 		isResumed = true
-		b.failAt("first", "undone")
+		b.failStep("first", "undone")
 		wantCode(t, b.resume(p), ExitFailed)
-		b.failAt()
+		b.failStep()
 		wantCode(t, b.abort(p), ExitOK)
 		want(t, "rounds that the rescues saw after a failure on "+failing, fmt.Sprint(seen), wanted)
 	}
@@ -196,7 +167,7 @@ func TestAttemptThatTriedAChangeIsCleanedUp(t *testing.T) {
 		Rescue: []*engine.Task{b.add("undo", "undone")},
 		Always: []*engine.Task{b.add("last", "last")},
 	})
-	b.failAt("one", "undone")
+	b.failStep("one", "undone")
 	wantCode(t, b.run(p), ExitFailed)
 	b.events = nil
 	wantCode(t, b.resume(p), ExitFailed)
@@ -223,7 +194,7 @@ func TestCallerPostponesItsCleanupToo(t *testing.T) {
 	each.Parallel = brokenIf{lit(cty.NumberIntVal(1)), &isBroken}
 	inner := &engine.Phase{Tasks: []*engine.Task{each, b.add("one", "one")}, Rescue: b.undoIfDone("one")}
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.callOf(inner, map[string]engine.Expr{})}, Always: []*engine.Task{b.add("last", "last")}})
-	b.cutOffAt(p, "one")
+	b.cutOff(t, p, "one")
 	isBroken = true
 	if b.resume(p).Err == nil {
 		t.Fatal("the resume has succeeded")
@@ -263,7 +234,7 @@ func TestRepeatedWayBackForgetsItsTasks(t *testing.T) {
 	inner := &engine.Phase{Tasks: []*engine.Task{first, b.add("two", "two"), b.add("three", "three")}, Rescue: []*engine.Task{undo}}
 	back := b.callOf(inner, map[string]engine.Expr{"way_back": str("go back")})
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one")}, Rescue: []*engine.Task{back}})
-	b.failAt("one", "three")
+	b.failStep("one", "three")
 	wantCode(t, b.run(p), ExitFailed)
 	isBroken = true
 	b.abort(p)
