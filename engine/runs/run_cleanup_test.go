@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -94,6 +96,39 @@ func TestRescueKnowsTasksOfEarlierProcess(t *testing.T) {
 	want(t, "effects of the run", b.effects("done", "undone"), "done=1 undone=0")
 	wantCode(t, b.resumeStopped(p), ExitInterrupted)
 	want(t, "effects of the resume", b.effects("done", "undone"), "done=1 undone=1")
+}
+
+// The first process finishes the rounds b and c. The second fails at a, and so does not begin the other rounds.
+func TestRescueKnowsRoundsOfEarlierProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		p := b.onAllHosts(func(s *addSpec) {
+			observeWith(s, func(l engine.Look, key string) error {
+				if key != "a" || l.Began.IsZero() || ctx.Err() != nil {
+					return nil
+				}
+				time.Sleep(time.Second)
+				cancel()
+				return ctx.Err()
+			})
+		})
+		width := int64(3)
+		p.Phases[0].Tasks[0].Parallel = expr{f: func(*engine.Scope) cty.Value { return cty.NumberIntVal(width) }}
+		undo := b.add("undo", "undone")
+		undo.When = expr{f: func(s *engine.Scope) cty.Value {
+			return s.Tasks["each"].Index(cty.StringVal("c")).GetAttr("status").Equals(cty.StringVal("ok"))
+		}}
+		p.Phases[0].Rescue = []*engine.Task{undo}
+
+		wantCode(t, Run(ctx, p, b.env, nil, RunOptions{StateDir: b.state}), ExitInterrupted)
+		want(t, "effects of the run", b.effects("a", "c", "undone"), "a=0 c=1 undone=0")
+		width = 1
+		b.failStep("a")
+		wantCode(t, b.resume(p), ExitFailed)
+		want(t, "effects of the resume", b.effects("a", "c", "undone"), "a=0 c=1 undone=1")
+	})
 }
 
 func TestAbortPlanKnowsOpenLoop(t *testing.T) {
