@@ -118,9 +118,10 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 			return v, err
 		}
 		x.changed = false
-		err = x.beginHooks(ctx, due.host)
-		err = x.awaitHooksOfOthers(ctx, err)
-		if err != nil {
+		if err := x.beginHooks(ctx, due.host); err != nil {
+			return cty.NilVal, engine.Tag(x.round.fail(err), errBlockedByHook)
+		}
+		if err := x.round.awaitOthers(ctx); err != nil {
 			return cty.NilVal, engine.Tag(err, errBlockedByHook)
 		}
 		if x.place == engine.InPhase && x.stopping() {
@@ -128,21 +129,6 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 		}
 		x.began = x.env.now()
 	}
-}
-
-// awaitHooksOfOthers returns the error of this round's hooks, or else waits for those of the parallel rounds. Only the
-// round that has failed first prints an error, because the failed task of a hook has printed its own.
-func (x *taskRun) awaitHooksOfOthers(ctx context.Context, err error) error {
-	isInGroup := !x.round.hasArrived
-	x.round.arrive(err)
-	if err == nil {
-		err = x.round.awaitOthers(ctx)
-	}
-	repeatsOtherRound := err != nil && isInGroup && !x.round.hasFailedFirst
-	if repeatsOtherRound && !errors.Is(err, ErrInterrupted) {
-		return engine.Tag(err, errNotStarted)
-	}
-	return err
 }
 
 // releaseMembers lets the pairs end that the task has held open.

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -25,7 +24,7 @@ func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
 		return nil
 	}
 	if r.declined.typed == loss.Typed {
-		return engine.Tag(r.declined.err, errAskedBefore)
+		return r.declined.err
 	}
 	defer r.lossQuestions.Add(1)
 	err := r.askAboutLoss(ctx, loss)
@@ -34,8 +33,6 @@ func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
 	}
 	return err
 }
-
-var errAskedBefore = errors.New("the question was asked before")
 
 // declinedLoss is a confirmation that this process has asked for in vain.
 type declinedLoss struct {
@@ -70,10 +67,8 @@ func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) error {
 	defer observe.BeginOnHosts(&look, observe.LossOf(x.t.Type), observe.ForRun)()
 	loss := x.t.Type.Loses(ctx, look, x.plain, model)
 	defer x.clock.Pause()() // the operator may take any time to decide
-	err := x.confirmLoss(ctx, loss)
-	repeatsOtherRound := x.guarded != nil && errors.Is(err, errAskedBefore) && !errors.Is(err, ErrInterrupted)
-	if repeatsOtherRound { // the round that has asked reports the error
-		return engine.Tag(err, errNotStarted)
+	if err := x.confirmLoss(ctx, loss); err != nil {
+		return x.guarded.fail(err)
 	}
-	return err
+	return nil
 }

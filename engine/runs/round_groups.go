@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -26,11 +27,10 @@ type roundGroup struct {
 
 // groupedRound is one round in its group.
 type groupedRound struct {
-	groups         *roundGroups
-	task           string
-	group          *roundGroup
-	hasArrived     bool
-	hasFailedFirst bool // its error is that of the group
+	groups     *roundGroups
+	task       string
+	group      *roundGroup
+	hasArrived bool
 }
 
 func (gs *roundGroups) join(task string) *groupedRound {
@@ -47,33 +47,44 @@ func (gs *roundGroups) join(task string) *groupedRound {
 }
 
 // arrive says that the others need not wait for this round any more. err is why it makes no change.
-// Only the first call counts, and r may be nil.
-func (r *groupedRound) arrive(err error) {
+// Only the first call counts, and r may be nil. followsFailure says that another round has failed before this call.
+func (r *groupedRound) arrive(err error) (followsFailure bool) {
 	if r == nil {
-		return
+		return false
 	}
 	r.groups.mu.Lock()
 	defer r.groups.mu.Unlock()
 	if r.hasArrived {
-		return
+		return false
 	}
 	r.hasArrived = true
-	if r.group.err == nil {
+	followsFailure = r.group.err != nil
+	if !followsFailure {
 		r.group.err = err
-		r.hasFailedFirst = err != nil
 	}
 	r.group.unready--
 	if r.group.unready == 0 {
 		delete(r.groups.open, r.task)
 		close(r.group.ready)
 	}
+	return followsFailure
 }
 
-// awaitOthers waits until all rounds of the group have arrived, and returns the first error.
+// fail is arrive for an error that the other rounds are likely to get too, such as that of a hook. It returns the
+// round's error, which is printed only if no other round has failed before.
+func (r *groupedRound) fail(err error) error {
+	if followsFailure := r.arrive(err); followsFailure {
+		return leaveToOthers(err)
+	}
+	return err
+}
+
+// awaitOthers arrives, waits until all rounds of the group have arrived, and returns the first error.
 func (r *groupedRound) awaitOthers(ctx context.Context) error {
+	r.arrive(nil)
 	select {
 	case <-r.group.ready:
-		return r.group.err
+		return leaveToOthers(r.group.err)
 	case <-ctx.Done():
 		return ErrInterrupted
 	}
@@ -95,12 +106,19 @@ func groupGuards(t *engine.Task, rounds, width int) []*groupedRound {
 
 var errNotStarted = fmt.Errorf("not started, because %w", engine.ErrOthers)
 
+// leaveToOthers marks an error that another round prints. An interruption is no consequence of another round's failure.
+func leaveToOthers(err error) error {
+	if err == nil || errors.Is(err, ErrInterrupted) {
+		return err
+	}
+	return engine.Tag(err, errNotStarted)
+}
+
 // awaitGuards waits until the other rounds have passed their guards, or have ended without an error.
 func (x *taskRun) awaitGuards(ctx context.Context) error {
 	if x.guarded == nil {
 		return nil
 	}
-	x.guarded.arrive(nil)
 	resume := x.clock.Pause() // the other rounds have their own timeouts
 	err := x.guarded.awaitOthers(ctx)
 	resume()
