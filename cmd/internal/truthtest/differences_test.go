@@ -127,8 +127,10 @@ func (x *comparison) compareEnds() {
 	}
 }
 
-// isInOpenCondition reports whether the run has failed in a condition that the plan has shown as known only during the
-// run. Such a condition may read a null result of a task that turns out to be skipped.
+var taskReference = regexp.MustCompile(`task\.\w+`)
+
+// isInOpenCondition reports whether the run has failed in a condition that reads a task which, according to the
+// plan, may be skipped. The results of a skipped task are null.
 func (x *comparison) isInOpenCondition(f *runs.Failure) bool {
 	isOpen := slices.ContainsFunc(x.plan.Entries, func(e runs.Entry) bool { return e.Address == f.Address && e.Perhaps })
 	if !isOpen || f.Subject == nil {
@@ -136,8 +138,21 @@ func (x *comparison) isInOpenCondition(f *runs.Failure) bool {
 	}
 	name := strings.TrimPrefix(f.Subject.File, x.c.work+"/")
 	lines := strings.Split(x.playbook.files[name], "\n")
-	line := f.Subject.Start.Line
-	return line <= len(lines) && strings.HasPrefix(strings.TrimSpace(lines[line-1]), "when = ")
+	if f.Subject.Start.Line > len(lines) {
+		return false
+	}
+	condition, isCondition := strings.CutPrefix(strings.TrimSpace(lines[f.Subject.Start.Line-1]), "when = ")
+	caller := f.Address[:strings.LastIndex(f.Address, "/")+1]
+	return isCondition && slices.ContainsFunc(taskReference.FindAllString(condition, -1), func(task string) bool {
+		return x.mayBeSkipped(caller + task)
+	})
+}
+
+// mayBeSkipped reports whether the plan does not know if a task, or one of its rounds, runs.
+func (x *comparison) mayBeSkipped(address string) bool {
+	return slices.ContainsFunc(x.plan.Entries, func(e runs.Entry) bool {
+		return e.Perhaps && lastKey.ReplaceAllString(e.Address, "") == address
+	})
 }
 
 // leavesOpen reports whether the plan said that what failed is known only during the run: the rounds
