@@ -4,7 +4,7 @@
 #   3. Add a new member.
 #   4. Write the response into the drop-in, and start etcd.
 #   5. Check the health of the cluster.
-# A healthy member that is replaced on another host is normally stopped and removed only after step 4.
+# A healthy member that is replaced on another host is normally removed only after step 4.
 playbook "replace-member" {
   language    = 1
   version     = "1.0.0"
@@ -183,7 +183,7 @@ phase "join" {
   include "join/rescue" {}
 }
 
-# If the new member has joined first: stops the old member now, removes it, and moves its data aside.
+# If the new member has joined first: removes the old member now. Its etcd then exits, and its host is not changed.
 phase "leave" {
   description = "Remove the old member, now that the new one votes."
   when        = local.adds_first
