@@ -35,7 +35,8 @@ Each step is an ordinary run. A step that loses data needs a typed confirmation,
 fixed another fault. After a restore, the new cluster ID is written into the inventory.
 Maintenance, such as an upgrade, is left to you.
 
-To renew expired certificates, repair needs a source of new ones: pass ca_file and
+To renew expired certificates, repair needs a source of new ones. It uses the CA or the
+sign_command of the inventory's certificates block. Otherwise pass ca_file and
 ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.
 A reinstalled host that has etcd gets its first certificates from the same source.
 
