@@ -212,6 +212,21 @@ printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data ${flags/
 	}
 }
 
+// TestLabInitAwaitsBusyHost has a host that lets the user in at once, and whose systemd answers later than a login may take.
+func TestLabInitAwaitsBusyHost(t *testing.T) {
+	c := newBareLab(t).startForeign(t, `program 3.6 /usr/local/bin/etcd
+folder $data etcd
+printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data $flags" | service
+`)
+	c.shell(2, `mv /usr/bin/systemd-stdio-bridge /usr/bin/bridge
+printf '%s\n' '#!/bin/sh' 'mkdir /run/was-slow 2>/dev/null && sleep 17' 'exec bridge' | install /dev/stdin /usr/bin/systemd-stdio-bridge`)
+	c.writeInventory()
+	c.shell(2, "test -d /run/was-slow")
+	if strings.Contains(c.refusals, "Cannot read") {
+		t.Error("init has given up the busy host")
+	}
+}
+
 // TestLabPackageByAddress has an inventory that states only the host's address. A stopped member is started, and not moved there.
 func TestLabPackageByAddress(t *testing.T) {
 	h := installOnOneHost(t, "package", "")

@@ -16,8 +16,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
-// checkPatience is how long check looks for a way to the other hosts. One that is down must not delay the verdict.
-const checkPatience = 3 * time.Second
+// checkPatience is short, because a host that is down or hung must not delay the verdict.
+var checkPatience = discovery.Patience{Login: 3 * time.Second, Total: 3 * time.Second}
 
 // targetOfHost returns the cluster of the member on a host, with the inventory that init would write.
 func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at discovery.Address) (*checkTarget, error) {

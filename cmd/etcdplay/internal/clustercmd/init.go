@@ -208,8 +208,8 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 	return keepRoutes(d, c)
 }
 
-// initPatience is how long init looks for a way to the other hosts.
-const initPatience = 15 * time.Second
+// initPatience gives a busy host time, because the inventory would lack its settings for good.
+var initPatience = discovery.Patience{Login: 15 * time.Second, Total: time.Minute}
 
 // draftFromHost completes the draft with the cluster of the member on a host. The caller closes the pool.
 func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Address, d *inventory.Draft) (*hosts.Pool, error) {

@@ -47,11 +47,17 @@ type Cluster struct {
 	isSilent     bool                  // the etcd of the first host has not answered
 	ambiguity    error                 // why none of these could be chosen, unless they are members of one cluster
 	certificate  clientcert.Found      // of the first host, if Draft.TLS is on the hosts
-	patience     time.Duration         // for the other hosts
+	patience     Patience
+}
+
+// Patience limits the time for the hosts other than the first one.
+type Patience struct {
+	Login time.Duration // for finding a way to a host, and logging in
+	Total time.Duration // for that and for reading the host, whose systemd or container engine may be busy
 }
 
 // Find completes a draft that has the logins to hosts and to etcd. The caller closes the pool.
-func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, patience time.Duration) (*Cluster, error) {
+func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, patience Patience) (*Cluster, error) {
 	if err := etcd.CheckCredentials(engine.Cluster{TLS: draft.TLS, Auth: draft.Auth}); err != nil {
 		return nil, engine.Tag(err, runs.ErrInput)
 	}

@@ -63,7 +63,7 @@ func (d *Cluster) reachHosts(ctx context.Context) ([]engine.HostSpec, error) {
 	}
 	d.Pool = d.Pool.HandOver(all)
 	seen := make([]observation, len(plain))
-	limited, cancel := context.WithTimeout(ctx, d.patience)
+	limited, cancel := context.WithTimeout(ctx, d.patience.Total)
 	defer cancel()
 	var reading sync.WaitGroup
 	for i, m := range d.Members {
@@ -127,6 +127,8 @@ func (d *Cluster) tryWays(ctx context.Context, m engine.MemberSpec, ways []engin
 	var trying sync.WaitGroup
 	defer trying.Wait()
 	defer cancel()
+	login, endLogin := context.WithTimeout(ctx, d.patience.Login)
+	defer endLogin()
 	results := make([]chan observation, len(ways))
 	turn := make(chan struct{})
 	close(turn)
@@ -137,11 +139,11 @@ func (d *Cluster) tryWays(ctx context.Context, m engine.MemberSpec, ways []engin
 			select {
 			case <-mine:
 			case <-time.After(time.Duration(i) * nextRouteAfter):
-			case <-ctx.Done():
-				results[i] <- observation{err: ctx.Err()}
+			case <-login.Done():
+				results[i] <- observation{err: login.Err()}
 				return
 			}
-			s := d.readHost(ctx, m, way)
+			s := d.readHost(ctx, login, m, way)
 			if results[i] <- s; s.err != nil {
 				close(failed)
 			}
@@ -159,8 +161,12 @@ func (d *Cluster) tryWays(ctx context.Context, m engine.MemberSpec, ways []engin
 	return best
 }
 
-func (d *Cluster) readHost(ctx context.Context, m engine.MemberSpec, way engine.HostSpec) observation {
+// readHost reads a host that lets the user in before login ends.
+func (d *Cluster) readHost(ctx, login context.Context, m engine.MemberSpec, way engine.HostSpec) observation {
 	s := observation{way: way, route: inventory.Route{Address: way.Address, ProxyJump: way.Connection.ProxyJump}}
+	if _, s.err = d.Pool.Host(login, way); s.err != nil {
+		return s
+	}
 	s.found, s.err = site.FindMember(d.Pool, nil)(ctx, way)
 	if s.err == nil && s.found.HasMember() && !isSameMember(m, s.found.Member) && way.Address != HostOfURL(m.PeerURLs) {
 		s.err = fmt.Errorf("%s is the host of another member", way.Address)
