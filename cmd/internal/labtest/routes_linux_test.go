@@ -219,7 +219,7 @@ folder $data etcd
 printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data $flags" | service
 `)
 	c.shell(2, `mv /usr/bin/systemd-stdio-bridge /usr/bin/real-bridge
-printf '%s\n' '#!/bin/sh' 'mkdir /run/was-slow 2>/dev/null && sleep 17' 'exec real-bridge' | install /dev/stdin /usr/bin/systemd-stdio-bridge`)
+printf '%s\n' '#!/bin/sh' 'test -d /run/was-slow || sleep 17' 'mkdir -p /run/was-slow' 'exec real-bridge' | install /dev/stdin /usr/bin/systemd-stdio-bridge`)
 	c.writeInventory()
 	c.shell(2, "test -d /run/was-slow")
 	if strings.Contains(c.refusals, "Cannot read") {
