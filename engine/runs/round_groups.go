@@ -1,10 +1,12 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -20,9 +22,10 @@ type roundGroups struct {
 }
 
 type roundGroup struct {
-	unready int
-	ready   chan struct{} // closed when unready is zero
-	err     error         // of the first round that has failed
+	unready   int
+	ready     chan struct{} // closed when unready is zero
+	err       error         // of the first round that has failed
+	isPrinted atomic.Bool   // a round prints the error that the others are likely to get too
 }
 
 // groupedRound is one round in its group.
@@ -47,33 +50,30 @@ func (gs *roundGroups) join(task string) *groupedRound {
 }
 
 // arrive says that the others need not wait for this round any more. err is why it makes no change.
-// Only the first call counts, and r may be nil. followsFailure says that another round has failed before this call.
-func (r *groupedRound) arrive(err error) (followsFailure bool) {
+// Only the first call counts, and r may be nil.
+func (r *groupedRound) arrive(err error) {
 	if r == nil {
-		return false
+		return
 	}
 	r.groups.mu.Lock()
 	defer r.groups.mu.Unlock()
 	if r.hasArrived {
-		return false
+		return
 	}
 	r.hasArrived = true
-	followsFailure = r.group.err != nil
-	if !followsFailure {
-		r.group.err = err
-	}
+	r.group.err = cmp.Or(r.group.err, err)
 	r.group.unready--
 	if r.group.unready == 0 {
 		delete(r.groups.open, r.task)
 		close(r.group.ready)
 	}
-	return followsFailure
 }
 
 // fail is arrive for an error that the other rounds are likely to get too, such as that of a hook. It returns the
-// round's error, which is printed only if no other round has failed before.
+// round's error. Of the rounds that fail in this way, only the first prints its error.
 func (r *groupedRound) fail(err error) error {
-	if followsFailure := r.arrive(err); followsFailure {
+	r.arrive(err)
+	if r != nil && r.group.isPrinted.Swap(true) {
 		return leaveToOthers(err)
 	}
 	return err

@@ -118,27 +118,36 @@ func findLossAfterPlan(_ context.Context, l engine.Look, _ addArgs, _ *world.Wor
 }
 
 func TestUnconfirmedLossIsReportedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBench(t)
-		b.env.Ask = nil
-		var reported []string
-		b.env.Emit = func(e Event) {
-			if e.Kind == TaskEnd && len(e.Diagnostics) > 0 {
-				reported = append(reported, e.Address)
+	// A round that fails earlier, and for another reason, must not hide the loss.
+	for failing, findings := range map[string]int{"": 1, "a": 2} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBench(t)
+			b.env.Ask = nil
+			var reported []string
+			b.env.Emit = func(e Event) {
+				if e.Kind == TaskEnd && len(e.Diagnostics) > 0 {
+					reported = append(reported, e.Address)
+				}
 			}
-		}
-		o := b.run(b.onAllHosts(func(s *addSpec) {
-			s.Together = true
-			s.Loses = findLossAfterPlan
-			observeWith(s, func(engine.Look, string) error {
-				time.Sleep(time.Second) // all rounds begin
-				return nil
-			})
-		}))
-		wantCode(t, o, ExitFailed)
-		want(t, "rounds with a finding", strings.Join(reported, " "), o.Failure.Address)
-		want(t, "effects", b.effects("a", "b", "c"), "a=0 b=0 c=0")
-	})
+			o := b.run(b.onAllHosts(func(s *addSpec) {
+				s.Together = true
+				s.Loses = findLossAfterPlan
+				observeWith(s, func(l engine.Look, key string) error {
+					time.Sleep(time.Second) // all rounds begin
+					if key == failing && !l.Began.IsZero() {
+						return errors.New("no answer")
+					}
+					time.Sleep(time.Second)
+					return nil
+				})
+			}))
+			wantCode(t, o, ExitFailed)
+			if len(reported) != findings || reported[0] != o.Failure.Address {
+				t.Errorf("rounds with a finding: got %v, want %d, beginning with %s", reported, findings, o.Failure.Address)
+			}
+			want(t, "effects", b.effects("a", "b", "c"), "a=0 b=0 c=0")
+		})
+	}
 }
 
 func TestAbortSettlesRoundBehindUnbegunOne(t *testing.T) {
