@@ -143,10 +143,13 @@ func (l *lab) startForeign(t *testing.T, script string) *foreignCluster {
 }
 
 // writeInventory runs init.
-func (c *foreignCluster) writeInventory() {
+func (c *foreignCluster) writeInventory() { c.writeInventoryOf("ssh://core@" + address(1)) }
+
+// writeInventoryOf runs init with these arguments.
+func (c *foreignCluster) writeInventoryOf(target ...string) {
 	t := c.t
 	var said strings.Builder
-	cmd := c.command(t.Context(), "init", "ssh://core@"+address(1))
+	cmd := c.command(t.Context(), append([]string{"init"}, target...)...)
 	cmd.Stderr = &said
 	inventory, err := cmd.Output()
 	if err == nil {

@@ -219,11 +219,13 @@ folder $data etcd
 printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data $flags" | service
 `)
 	c.shell(2, `mv /usr/bin/systemd-stdio-bridge /usr/bin/real-bridge
-printf '%s\n' '#!/bin/sh' 'test -d /run/was-slow || sleep 17' 'mkdir -p /run/was-slow' 'exec real-bridge' | install /dev/stdin /usr/bin/systemd-stdio-bridge`)
-	c.writeInventory()
-	c.shell(2, "test -d /run/was-slow")
-	if strings.Contains(c.refusals, "Cannot read") {
-		t.Error("init has given up the busy host")
+printf '%s\n' '#!/bin/sh' 'test -d /run/was-slow || sleep 32' 'mkdir -p /run/was-slow' 'exec real-bridge' | install /dev/stdin /usr/bin/systemd-stdio-bridge`)
+	for _, target := range [][]string{{"ssh://core@" + address(1)}, {c.on[1].url, "--user", "core"}} {
+		c.writeInventoryOf(target...)
+		c.shell(2, "rmdir /run/was-slow")
+		if strings.Contains(c.refusals, "Cannot read") {
+			t.Errorf("init %s has given up the busy host", target[0])
+		}
 	}
 }
 

@@ -31,7 +31,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
-// initTimeout limits the whole survey of the cluster.
+// initTimeout limits the survey of the cluster, and the logins to its hosts.
 const initTimeout = 30 * time.Second
 
 func Init(ui *console.Console) *cobra.Command {
@@ -237,7 +237,7 @@ func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Addres
 
 func noteUnread(ui *console.Console, host string, why error) {
 	if errors.Is(why, context.DeadlineExceeded) {
-		why = errors.New("it does not answer")
+		why = errors.New("the host has not answered in time")
 	}
 	ui.Notice("unread", "", fmt.Sprintf("Cannot read how etcd is installed on %s. %s", host, exit.Sentence(why)))
 }
@@ -309,11 +309,13 @@ func sandboxOf(members []engine.MemberSpec) *sandbox.Sandbox {
 // findInstallations reads how etcd is installed on the members' hosts, and reports those
 // that cannot be read. The caller closes the pool.
 func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Draft) (*hosts.Pool, error) {
-	ctx, cancel := context.WithTimeout(ctx, initTimeout)
+	ctx, cancel := context.WithTimeout(ctx, initPatience.Total)
 	defer cancel()
+	login, endLogin := context.WithTimeout(ctx, initTimeout) // the first login may have to ask the user
+	defer endLogin()
 	specs, err := d.Hosts()
 	if err == nil && d.User == "" && d.Sandbox == "" {
-		d.Login = findLogin(ctx, ui, specs)
+		d.Login = findLogin(login, ui, specs)
 		specs, err = d.Hosts()
 	}
 	if err != nil {
@@ -321,7 +323,12 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 	}
 	pool := newReadingPool(ui, specs)
 	var unread map[string]error
-	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindMember(pool, specs))
+	d.Found, unread = site.ReadInstallations(ctx, specs, initPatience.Total, func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
+		if _, err := pool.Host(login, spec); err != nil {
+			return engine.Installation{}, err
+		}
+		return site.FindMember(pool, specs)(ctx, spec)
+	})
 	site.DropOtherClusters(d.Found, unread, specs)
 	noteOthersOnHosts(ctx, ui, pool, specs, *d)
 	for _, spec := range specs {
