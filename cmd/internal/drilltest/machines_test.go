@@ -183,7 +183,7 @@ func (l *lab) up(ctx context.Context, c cluster) (err error) {
 	if l.root, err = os.MkdirTemp(os.Getenv("ETCDPLAY_LAB"), "t"); err != nil {
 		return err
 	}
-	if err := errors.Join(os.Symlink(l.root, filepath.Join(l.dir, "lab-that-is-up")), os.Mkdir(l.path(), 0o700)); err != nil { // for make test, if this one is killed
+	if err := errors.Join(os.Symlink(l.root, filepath.Join(l.dir, "lab-that-is-up")), os.MkdirAll(l.path(), 0o700)); err != nil { // for make test, if this one is killed
 		return err
 	}
 	l.scheme, l.at = "http", layout{"etcd-member.service", labMount, []string{wrapper}, []string{"/etc/systemd/system/etcd-member.service", programtest.DropIn}}
