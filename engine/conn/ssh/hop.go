@@ -186,29 +186,36 @@ func isDefaultIdentities(files []string) bool {
 // by intention. ssh -G prints the names without quotes, so a name with a space is found
 // by its file.
 func splitFiles(list string) (files []string) {
+	account := accountHome()
 	words := strings.Fields(list)
 	for len(words) > 0 {
 		n := 1
 		for i := len(words); i > 1; i-- {
-			if _, err := os.Stat(inHome(strings.Join(words[:i], " "))); err == nil {
+			if _, err := os.Stat(inHome(strings.Join(words[:i], " "), account)); err == nil {
 				n = i
 				break
 			}
 		}
 		if file := strings.Join(words[:n], " "); file != "none" && file != os.DevNull {
-			files = append(files, inHome(file))
+			files = append(files, inHome(file, account))
 		}
 		words = words[n:]
 	}
 	return files
 }
 
-// inHome replaces a leading "~/", or the home directory of the account, by $HOME.
-func inHome(path string) string {
-	if rest, found := strings.CutPrefix(path, accountHome()+"/"); found && accountHome() != "" {
-		path = "~/" + rest
+// inHome replaces a leading "~/" by $HOME. ssh -G prints "~" as account, the home directory of the account, so a path
+// below that directory moves too. Only a configured file that exists there stays, because its name may have been absolute.
+func inHome(path, account string) string {
+	rest, isBelow := strings.CutPrefix(path, account+"/")
+	if !isBelow || account == "" {
+		return expandHome(path)
 	}
-	return expandHome(path)
+	isDefault := slices.Contains(strings.Fields(defaultSettings.first("userknownhostsfile")), "~/"+rest)
+	if _, err := os.Stat(path); err == nil && !isDefault {
+		return path
+	}
+	return expandHome("~/" + rest)
 }
 
 // splitTarget splits [ssh://][user@]host[:port].
