@@ -121,15 +121,6 @@ func (s bareSite) planThenRun(job []string) {
 	s.etcdplay(0, runOf(job)...)
 }
 
-func (s bareSite) expectTexts(out string, texts ...string) {
-	s.t.Helper()
-	for _, text := range texts {
-		if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
-			s.t.Errorf("the output lacks %q:\n%s", text, out)
-		}
-	}
-}
-
 var (
 	bootstrapJob = []string{"bootstrap"}
 	restoreJob   = []string{"restore-v3", "--var", "snapshot=latest"}

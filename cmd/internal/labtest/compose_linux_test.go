@@ -53,6 +53,7 @@ func TestComposeAtBoot(t *testing.T) {
 	c.expectCheck("3 of 3 members serve", "not-at-boot", "-i", c.file)
 	c.etcdplay(0, "repair", "--yes", "-i", c.file)
 	c.rebootAll()
+	c.awaitGreeting(1, 2, 3)
 
 	c.shell(2, "systemctl kill --kill-who=main --signal=STOP docker")
 	if out, _ := c.attempt(nil, "check", "-i", c.file); !strings.Contains(strings.Join(strings.Fields(out), " "), "has not answered within") {

@@ -64,6 +64,7 @@ func TestContainers(t *testing.T) {
 			c.backUpAndRestore()
 			c.upgradeImage()
 			c.rebootAll()
+			c.awaitGreeting(1, 2, 3)
 			for host := 1; host <= 3; host++ {
 				started := c.shell(host, `p=/proc/$(pgrep -nx etcd); cat $p/cmdline $p/environ | tr '\0' ' '; $p/exe --version`)
 				if !strings.Contains(started, "54321") || !strings.Contains(started, "etcd Version: "+c.releases["3.6"]) {
@@ -166,14 +167,4 @@ func (c containerCluster) upgradeImage() {
 	}
 	importOn(3)
 	c.etcdplay(0, upgrade...)
-}
-
-// rebootAll cuts the power of all hosts.
-func (c containerCluster) rebootAll() {
-	for _, verb := range []string{"kill", "boot"} {
-		for host := 1; host <= 3; host++ {
-			c.lab.lab(verb, c.dir, fmt.Sprint(host))
-		}
-	}
-	c.awaitGreeting(1, 2, 3)
 }

@@ -190,6 +190,19 @@ func (c *foreignCluster) awaitGreeting(hosts ...int) {
 // incidental matches the findings that come from the age of a release, or from a busy machine.
 var incidental = regexp.MustCompile(`^version-|-slow$|^leader-changes$`)
 
+var lateDestination = regexp.MustCompile(`backup destination \S+ did not answer within`)
+
+// checkWithBackups returns the output of check. A check waits only three seconds for a destination, which a login may
+// exceed on a busy machine. Such a check says nothing about the backups, and is repeated twice at most.
+func checkWithBackups(check func() string) (out string) {
+	for range 3 {
+		if out = check(); !lateDestination.MatchString(out) {
+			break
+		}
+	}
+	return out
+}
+
 // expectCheck fails unless check has this verdict, and no other warning than that with this code.
 func (c *foreignCluster) expectCheck(verdict, code string, args ...string) {
 	c.t.Helper()

@@ -47,6 +47,16 @@ func (l packagedLab) typeLine(code int, line string, wanted ...string) string {
 	return out
 }
 
+// expectTexts fails unless the output has each text, however its lines are wrapped.
+func (l *lab) expectTexts(out string, texts ...string) {
+	l.t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(prose.OneLine(out), text) {
+			l.t.Errorf("the output lacks %q:\n%s", text, out)
+		}
+	}
+}
+
 // findPrinted returns the first group of the pattern.
 func (l packagedLab) findPrinted(out, pattern string) string {
 	l.t.Helper()

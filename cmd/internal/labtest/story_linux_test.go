@@ -192,25 +192,16 @@ func (s *story) typeCommand(text string) {
 	s.etcdplay(0, append(strings.Fields(m[1]), "--yes")...)
 }
 
-// checkWithBackups returns the records of check. A check waits only three seconds for a destination, which a login may
-// exceed on a busy machine. Such a check says nothing about the backups, and is repeated twice at most.
-func (s *story) checkWithBackups() (out []byte) {
-	for range 3 {
-		out, _ = s.command(s.t.Context(), "check", "--json").Output() // it also warns of the release
-		if !regexp.MustCompile(`backup destination \S+ did not answer within`).Match(out) {
-			break
-		}
-	}
-	return out
-}
-
 // finds has check find just this about timers, and returns what it says. With "", it must find nothing about
 // timers and backups.
 func (s *story) finds(code string) (said string) {
 	s.t.Helper()
-	out := s.checkWithBackups()
+	out := checkWithBackups(func() string {
+		out, _ := s.command(s.t.Context(), "check", "--json").Output() // it also warns of the release
+		return string(out)
+	})
 	var codes []string
-	for line := range strings.Lines(string(out)) {
+	for line := range strings.Lines(out) {
 		var record struct{ Data struct{ Code string } }
 		if err := json.Unmarshal([]byte(line), &record); err != nil {
 			s.t.Fatal(err, line)
@@ -219,7 +210,7 @@ func (s *story) finds(code string) (said string) {
 			codes, said = append(codes, c), line
 		}
 	}
-	if !strings.Contains(string(out), `"verdict"`) || !slices.Equal(codes, strings.Fields(code)) {
+	if !strings.Contains(out, `"verdict"`) || !slices.Equal(codes, strings.Fields(code)) {
 		s.t.Fatalf("check finds %v, want %q:\n%s", codes, code, out)
 	}
 	return said

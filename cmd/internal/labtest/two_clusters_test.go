@@ -116,7 +116,8 @@ func TestLabTwoClusters(t *testing.T) {
 		schedule := "schedule backup --yes --on " + c.memberName(1)
 		c.play(0, schedule)
 		timers = append(timers, timer)
-		c.play(0, "check --json", "Another cluster is installed", other.name+".service (cluster ")
+		out := checkWithBackups(func() string { return c.typeLine(0, "etcdplay check --json -i "+file+"; echo exit code $?.") })
+		c.expectTexts(out, "exit code 0.", "Another cluster is installed", other.name+".service (cluster ")
 
 		c.loseData(3)
 		c.play(0, "repair --yes")
