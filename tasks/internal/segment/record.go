@@ -149,8 +149,10 @@ func (r *Record) read(in io.Reader) error {
 	if size > largestRecord {
 		return fmt.Errorf("a record claims to have %d bytes", size)
 	}
-	r.Kind, r.Body = Kind(head[0]), append(r.Body[:0], make([]byte, size)...)
-	if _, err := io.ReadFull(in, r.Body); err != nil {
+	body := bytes.NewBuffer(r.Body[:0]) // it grows only as far as the data goes, whatever the size says
+	_, err := io.CopyN(body, in, int64(size))
+	r.Kind, r.Body = Kind(head[0]), body.Bytes()
+	if err != nil {
 		return fmt.Errorf("a record is incomplete: %v", err)
 	}
 	return nil

@@ -2,8 +2,10 @@ package segment
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -159,6 +161,22 @@ func TestListExpired(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got the parts %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+func TestClaimedSizeOfRecordTakesNoMemory(t *testing.T) {
+	w := NewWriter()
+	w.Add(binary.BigEndian.AppendUint32([]byte{byte(PutKind)}, largestRecord))
+	compressed := w.Finish()
+	var before, after runtime.MemStats
+	var last error
+	runtime.ReadMemStats(&before)
+	for _, err := range ReadRecords(bytes.NewReader(compressed)) {
+		last = err
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; last == nil || allocated > largestRecord/16 {
+		t.Errorf("got the error %v after allocating %d bytes, want an incomplete record and a few MB", last, allocated)
 	}
 }
 
