@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -118,6 +119,9 @@ func (w *Writer) MoveTo(other *Writer) {
 // largestRecord is far more than etcd accepts in a request.
 const largestRecord = 1 << 30
 
+// trustedSize is the most that is allocated for a record before its data has arrived, because its size may be damaged.
+const trustedSize = 1 << 20
+
 // ReadRecords yields the records of one part, or of several whose compressed records follow each other. A body is
 // valid until the next record is yielded.
 func ReadRecords(compressed io.Reader) iter.Seq2[Record, error] {
@@ -149,11 +153,13 @@ func (r *Record) read(in io.Reader) error {
 	if size > largestRecord {
 		return fmt.Errorf("a record claims to have %d bytes", size)
 	}
-	body := bytes.NewBuffer(r.Body[:0]) // it grows only as far as the data goes, whatever the size says
-	_, err := io.CopyN(body, in, int64(size))
-	r.Kind, r.Body = Kind(head[0]), body.Bytes()
-	if err != nil {
-		return fmt.Errorf("a record is incomplete: %v", err)
+	r.Kind, r.Body = Kind(head[0]), r.Body[:0]
+	for have := 0; have < int(size); have = len(r.Body) {
+		more := min(int(size)-have, max(have, trustedSize))
+		r.Body = slices.Grow(r.Body, more)[:have+more]
+		if _, err := io.ReadFull(in, r.Body[have:]); err != nil {
+			return fmt.Errorf("a record is incomplete: %v", err)
+		}
 	}
 	return nil
 }

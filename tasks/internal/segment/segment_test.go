@@ -180,6 +180,22 @@ func TestClaimedSizeOfRecordTakesNoMemory(t *testing.T) {
 	}
 }
 
+func TestRecordReusesItsBody(t *testing.T) {
+	body := bytes.Repeat([]byte("seven b"), 1<<20)
+	encoded := append(binary.BigEndian.AppendUint32([]byte{byte(PutKind)}, uint32(len(body))), body...)
+	var r Record
+	var in bytes.Reader
+	allocations := testing.AllocsPerRun(10, func() {
+		in.Reset(encoded)
+		if err := r.read(&in); err != nil || !bytes.Equal(r.Body, body) {
+			t.Fatalf("got %d bytes and the error %v, want the %d that were written", len(r.Body), err, len(body))
+		}
+	})
+	if allocations > 1 {
+		t.Errorf("got %v allocations for a record, want only that of its head", allocations)
+	}
+}
+
 func FuzzReadParts(f *testing.F) {
 	name := part(1, 1, 2)
 	w := NewWriter()
