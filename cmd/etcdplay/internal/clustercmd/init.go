@@ -323,12 +323,7 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 	}
 	pool := newReadingPool(ui, specs)
 	var unread map[string]error
-	d.Found, unread = site.ReadInstallations(ctx, specs, initPatience.Total, func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
-		if _, err := pool.Host(login, spec); err != nil {
-			return engine.Installation{}, err
-		}
-		return site.FindMember(pool, specs)(ctx, spec)
-	})
+	d.Found, unread = site.ReadInstallations(ctx, specs, initPatience.Total, site.FindMember(pool, specs).AfterLogin(login, pool))
 	site.DropOtherClusters(d.Found, unread, specs)
 	noteOthersOnHosts(ctx, ui, pool, specs, *d)
 	for _, spec := range specs {

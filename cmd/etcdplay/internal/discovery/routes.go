@@ -164,10 +164,8 @@ func (d *Cluster) tryWays(ctx context.Context, m engine.MemberSpec, ways []engin
 // readHost reads a host that lets the user in before login ends.
 func (d *Cluster) readHost(ctx, login context.Context, m engine.MemberSpec, way engine.HostSpec) observation {
 	s := observation{way: way, route: inventory.Route{Address: way.Address, ProxyJump: way.Connection.ProxyJump}}
-	if _, s.err = d.Pool.Host(login, way); s.err != nil {
-		return s
-	}
-	s.found, s.err = site.FindMember(d.Pool, nil)(ctx, way)
+	find := site.FindMember(d.Pool, nil).AfterLogin(login, d.Pool)
+	s.found, s.err = find(ctx, way)
 	if s.err == nil && s.found.HasMember() && !isSameMember(m, s.found.Member) && way.Address != HostOfURL(m.PeerURLs) {
 		s.err = fmt.Errorf("%s is the host of another member", way.Address)
 	}

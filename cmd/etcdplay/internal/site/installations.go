@@ -27,6 +27,17 @@ func MemberHosts(c engine.Cluster, all []engine.HostSpec) []engine.HostSpec {
 // Finder determines how etcd is installed on a host.
 type Finder func(context.Context, engine.HostSpec) (engine.Installation, error)
 
+// AfterLogin returns a Finder that gives up a host unless it lets the user in before login ends. So a silent host is
+// given up early, while a busy one has the rest of the time to be read.
+func (find Finder) AfterLogin(login context.Context, pool *hosts.Pool) Finder {
+	return func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
+		if _, err := pool.Host(login, spec); err != nil {
+			return engine.Installation{}, err
+		}
+		return find(ctx, spec)
+	}
+}
+
 // FindInstallation returns the Finder that connects to the hosts. unit is the unit that the
 // cluster block states, or "".
 func FindInstallation(pool *hosts.Pool, unit string) Finder {
