@@ -81,14 +81,6 @@ userdel etcd; groupdel etcd; systemctl reset-failed; systemctl daemon-reload`)
 	}
 }
 
-func (s bareSite) reboot(hosts ...int) {
-	for _, verb := range []string{"kill", "boot"} {
-		for _, host := range hosts {
-			s.lab.lab(verb, s.dir, fmt.Sprint(host))
-		}
-	}
-}
-
 // await runs etcdctl on each host until it prints a text, and returns the last output.
 func (s bareSite) await(command, want string, hosts ...int) (out string) {
 	s.t.Helper()

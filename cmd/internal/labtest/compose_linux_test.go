@@ -52,7 +52,7 @@ func TestComposeAtBoot(t *testing.T) {
 	c.awaitGreeting(2)
 	c.expectCheck("3 of 3 members serve", "not-at-boot", "-i", c.file)
 	c.etcdplay(0, "repair", "--yes", "-i", c.file)
-	c.rebootAll()
+	c.reboot(1, 2, 3)
 	c.awaitGreeting(1, 2, 3)
 
 	c.shell(2, "systemctl kill --kill-who=main --signal=STOP docker")

@@ -63,7 +63,7 @@ func TestContainers(t *testing.T) {
 			}
 			c.backUpAndRestore()
 			c.upgradeImage()
-			c.rebootAll()
+			c.reboot(1, 2, 3)
 			c.awaitGreeting(1, 2, 3)
 			for host := 1; host <= 3; host++ {
 				started := c.shell(host, `p=/proc/$(pgrep -nx etcd); cat $p/cmdline $p/environ | tr '\0' ' '; $p/exe --version`)

@@ -113,9 +113,7 @@ func (k kube) restoreAllLost() {
 		k.shell(host, "systemctl stop kubelet")
 		k.destroyData(host)
 	}
-	for host := 1; host <= 3; host++ {
-		k.reboot(host)
-	}
+	k.reboot(1, 2, 3)
 	k.eventually("kubelet starts its pods", func() bool {
 		_, err := k.try(1, "endpoint", "health")
 		return err == nil && k.shell(3, "pgrep -x kube-scheduler || true") != ""

@@ -206,9 +206,16 @@ func (l *lab) downAtEnd() {
 // lab runs the lab's script.
 func (l *lab) lab(args ...string) {
 	l.t.Helper()
-	if out, err := exec.Command(l.script, args...).CombinedOutput(); err != nil {
-		l.t.Fatalf("lab.sh %s: %v\n%s", strings.Join(args, " "), err, out)
+	if err := l.tryLab(args...); err != nil {
+		l.t.Fatal(err)
 	}
+}
+
+func (l *lab) tryLab(args ...string) error {
+	if out, err := exec.Command(l.script, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("lab.sh %s: %w\n%s", strings.Join(args, " "), err, out)
+	}
+	return nil
 }
 
 // shell runs a command on a host, as root and not by ssh: what the tests do to the

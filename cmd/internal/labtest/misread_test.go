@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -74,14 +73,6 @@ func (c *foreignCluster) closeRun(printed string) {
 	}
 }
 
-func (c *foreignCluster) rebootAll() {
-	var booting sync.WaitGroup
-	for host := 1; host <= 3; host++ {
-		booting.Go(func() { c.reboot(host) })
-	}
-	booting.Wait()
-}
-
 // describeCluster returns the members and the keys, once all three serve.
 func (c *foreignCluster) describeCluster() string {
 	c.t.Helper()
@@ -143,7 +134,7 @@ func runMisreadJobs(c *foreignCluster) {
 		if !job.stopped {
 			c.awaitGreeting(1, 2, 3)
 		}
-		c.rebootAll()
+		c.reboot(1, 2, 3)
 		switch after := c.describeCluster(); {
 		case succeeded && !job.isDone(before):
 			c.t.Errorf("%s has succeeded without doing its job", job.args[0])

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,22 +40,20 @@ func (l packagedLab) typeLine(code int, line string, wanted ...string) string {
 	if got != code {
 		l.t.Fatalf("%s: got exit code %d, want %d\n%s", line, got, code, out)
 	}
-	for _, text := range wanted {
-		if !strings.Contains(prose.OneLine(out), text) {
-			l.t.Fatalf("%s does not say %q:\n%s", line, text, out)
-		}
+	if !l.expectTexts(out, wanted...) {
+		l.t.Fatalf("the command was: %s", line)
 	}
 	return out
 }
 
 // expectTexts fails unless the output has each text, however its lines are wrapped.
-func (l *lab) expectTexts(out string, texts ...string) {
+func (l *lab) expectTexts(out string, texts ...string) (hasAll bool) {
 	l.t.Helper()
-	for _, text := range texts {
-		if !strings.Contains(prose.OneLine(out), text) {
-			l.t.Errorf("the output lacks %q:\n%s", text, out)
-		}
+	missing := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return strings.Contains(prose.OneLine(out), text) })
+	if len(missing) > 0 {
+		l.t.Errorf("the output lacks %q:\n%s", missing, out)
 	}
+	return len(missing) == 0
 }
 
 // findPrinted returns the first group of the pattern.

@@ -3,8 +3,8 @@ package labtest
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -70,18 +70,22 @@ func (l *lab) resume() (code int, out string) {
 	return cmd.ProcessState.ExitCode(), string(text)
 }
 
-// reboot takes a host's power away, so that nobody gets a word from it any more,
-// and boots it again.
-func (l *lab) reboot(host int) {
-	link := fmt.Sprintf("h%d", host)
-	for _, args := range [][]string{
-		{"exec", l.dir, "ip", "link", "set", link, "down"},
-		{"kill", l.dir, fmt.Sprint(host)},
-		{"exec", l.dir, "ip", "link", "set", link, "up"},
-		{"boot", l.dir, fmt.Sprint(host)},
-	} {
-		if out, err := exec.Command(l.script, args...).CombinedOutput(); err != nil {
-			l.t.Errorf("lab.sh %s: %v\n%s", strings.Join(args, " "), err, out)
+// reboot takes the hosts' power away, so that no peer sees a connection close. When all are off, it boots them at once.
+func (l *lab) reboot(hosts ...int) {
+	run := func(args ...string) {
+		if err := l.tryLab(args...); err != nil {
+			l.t.Error(err) // this may not be the test's goroutine
 		}
 	}
+	for _, host := range hosts {
+		link := fmt.Sprintf("h%d", host)
+		run("exec", l.dir, "ip", "link", "set", link, "down")
+		run("kill", l.dir, fmt.Sprint(host))
+		run("exec", l.dir, "ip", "link", "set", link, "up")
+	}
+	var booting sync.WaitGroup
+	for _, host := range hosts {
+		booting.Go(func() { run("boot", l.dir, fmt.Sprint(host)) })
+	}
+	booting.Wait()
 }
