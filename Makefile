@@ -31,7 +31,7 @@ demo: ## replace a failed member of a genuine cluster, on this machine
 	bin/etcdplay demo
 
 # Compiler and linters are faster with fewer garbage collections.
-build demo quick test test-all test-status explore lint races-engine races-compiled kills-engine: export GOGC := 400
+build dist demo quick test test-all test-status explore lint races-engine races-compiled kills-engine: export GOGC := 400
 
 quick test test-all test-status explore: ## unit tests; those and a dozen scenarios; the fixed list; its recorded results; new cases
 	@$(GO) build -buildvcs=false -o .cache/suite ./cmd/internal/suite

@@ -104,11 +104,14 @@ func (m mutant) planted(t *testing.T) string {
 	return strings.Replace(text, old, strings.Join(m.new, "\n"), 1)
 }
 
+// unoptimized saves time, because compiling a package takes far longer than running one of its tests.
+const unoptimized = "-gcflags=-N -l -dwarf=false"
+
 func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
-	args := []string{"test", m.pkg, "-v", "-vet=off", "-tags=faultinject", "-failfast", "-timeout=3m", "-run", m.test}
+	args := []string{"test", m.pkg, "-v", "-vet=off", unoptimized, "-tags=faultinject", "-failfast", "-timeout=3m", "-run", m.test}
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
-	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=")
+	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=", "GOGC=400") // the compiler is faster with fewer garbage collections
 	if m.pkg == drills { // their own build of etcdplay would not get the bug
 		programs := t.TempDir()
 		args := slices.Concat([]string{"build", "-buildvcs=false", "-o", programs + "/plain/etcdplay"}, flags, []string{"./cmd/etcdplay"})
