@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
@@ -45,7 +46,7 @@ type undoCheckResults struct {
 	LockedOut bool     `play:"locked_out" doc:"Whether all restored members run and have had a leader, but refuse the inventory's credentials."`
 	Problems  []string `play:"problems" doc:"Why the old cluster cannot be brought back, such as a host that does not answer."`
 	Writes    []string `play:"writes" doc:"For each host, the evidence that clients have written to the restored cluster, or why that cannot be ruled out."`
-	Instead   string   `play:"instead" doc:"If a later job keeps the old cluster from returning: how to restore its data into the present one. Otherwise empty."`
+	Instead   string   `play:"instead" doc:"If a later job keeps the old cluster from returning: what to do instead, such as restoring its data into the present one. Otherwise empty."`
 	Running   []string `play:"running" doc:"The hosts on which etcd runs now."`
 	Unmasked  []string `play:"unmasked" doc:"The hosts on which etcd is not masked now."`
 
@@ -101,7 +102,13 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 			r.ClusterID, r.Term, r.Index = h.owner, h.usage.End.Term, h.usage.End.Index
 		}
 	}
-	if l.RunID == a.Run { // no other job has run since
+	if superseded := hosts.listSuperseded(&cluster); len(superseded) > 0 {
+		r.Replaced, r.Writes = false, nil
+		r.Problems = []string{"the old cluster serves again, without its earlier member on " + prose.List(superseded)}
+		r.Instead = "If one of its members is down, run " + advice.Inline("repair") + "."
+		return r, nil
+	}
+	if l.RunID == a.Run { // the restored cluster is not complete, so its members say nothing about later jobs
 		return r, nil
 	}
 	change := cmp.Or(hosts.findLaterChange(l.Cluster, &cluster, a), hosts.findOmitted(ctx, l))
@@ -161,7 +168,7 @@ func planUndoCheck(p engine.Planning, a undoCheckArgs, r undoCheckResults) (engi
 	case r.Formed, r.LockedOut:
 		planned.Summary = "the restored cluster has formed, so only " + advice.Run("undo-restore", "run="+a.Run) + " returns to the old one"
 	case len(r.Problems) > 0:
-		planned.Summary = "the old cluster cannot be brought back now"
+		planned.Summary = "the restore cannot be undone now"
 	case !r.Replaced:
 		planned.Summary = "the old data is in place"
 	case len(r.Writes) > 0:

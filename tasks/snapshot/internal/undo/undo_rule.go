@@ -44,6 +44,8 @@ func (h restoredHost) findObstacle() string {
 		return fmt.Sprintf("on %s, %s", h.Host, h.unread)
 	case isRestoredAgain:
 		return fmt.Sprintf("%s has the data of another restore, run %s", h.Host, h.marker.Run)
+	case h.hasRejoined():
+		return fmt.Sprintf("%s has data of the old cluster in %s again, so %s may be that of a removed member", h.Host, h.data.path, h.data.as("before"))
 	}
 	if why := h.data.findObstacle(h.point.HadData); why != "" {
 		return fmt.Sprintf("on %s, %s", h.Host, why)
