@@ -93,16 +93,40 @@ func (w *runWalk) listUnreachedCleanup() (names []string) {
 	return names
 }
 
-// listCleanup returns the unfinished tasks of rescue and always that could change something.
+// listCleanup returns the unfinished tasks of rescue and always that could change something. It leaves out those whose
+// condition is false however the phase has ended, because the operator is told to do their work.
 func (w *runWalk) listCleanup(ph *engine.Phase, s *engine.Scope) (addresses []string) {
+	s = w.scopeAfterAnyEnd(ph, s)
 	for _, t := range slices.Concat(ph.Rescue, ph.Always) {
 		address := w.prefix + "task." + t.Name
-		isDue := !w.past.IsDone(address) && !evaluate.IsNeverTrue(t.When, s)
+		rounds, isKnown := evaluate.ListPossibleRounds(t, address, s)
+		isRuledOut := evaluate.IsNeverTrue(t.When, s) || (isKnown && len(rounds) == 0)
+		isDue := !w.past.IsDone(address) && !isRuledOut
 		if isDue && evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
 			addresses = append(addresses, address)
 		}
 	}
 	return addresses
+}
+
+// scopeAfterAnyEnd returns a copy of s in which the results of the open phase, and those that s lacks, are unknown.
+// Only the keys of the loops that have begun are certain.
+func (w *runWalk) scopeAfterAnyEnd(open *engine.Phase, s *engine.Scope) *engine.Scope {
+	s = evaluate.AfterUnknownError(s)
+	for _, ph := range w.program.Phases {
+		for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
+			_, hasResults := s.Tasks[t.Name]
+			keys := w.past.Loops[w.prefix+"task."+t.Name]
+			switch {
+			case hasResults && ph != open:
+			case len(keys) > 0:
+				s.Tasks[t.Name] = evaluate.UniformResults(t, keys, evaluate.UnknownResults(t))
+			default:
+				s.Tasks[t.Name] = evaluate.UnknownTaskResults(t)
+			}
+		}
+	}
+	return s
 }
 
 // noteSkippedCleanup notes that the phase ends without its cleanup.

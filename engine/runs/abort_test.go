@@ -30,6 +30,23 @@ func TestAbortNamesSkippedCleanup(t *testing.T) {
 	want(t, "effects", b.effects("undrain"), "undrain=0")
 }
 
+// The rescue of a restore starts the old members only if no data was swapped. Nobody may be told to do that after a swap.
+func TestAbortOmitsCleanupThatIsRuledOut(t *testing.T) {
+	b := newBench(t)
+	blind := b.typed(func(s *engine.Spec[addArgs, addState, addResults]) { s.Settle = nil })
+	swap, release, unclear := b.add("swap", "swap"), b.add("release", "release"), b.add("unclear", "unclear")
+	swap.ForEach = lit(cty.ListVal([]cty.Value{cty.StringVal("a")}))
+	release.When = expr{tasks: []string{"swap"}, f: func(s *engine.Scope) cty.Value { return cty.BoolVal(s.Tasks["swap"].LengthInt() == 0) }}
+	unclear.When = expr{tasks: []string{blind.Name}, f: func(s *engine.Scope) cty.Value {
+		return s.Tasks[blind.Name].GetAttr("token").Equals(cty.StringVal("token of one"))
+	}}
+	p := b.program(&engine.Phase{Name: "replace", Tasks: []*engine.Task{swap, blind}, Rescue: []*engine.Task{release, unclear}})
+	b.cutOff(t, p, "one")
+	if o := b.abort(p); o.Failure == nil || !strings.Contains(o.Failure.Cause, "skipped: task.unclear.") {
+		t.Errorf("got %+v, want only task.unclear to be named", o.Failure)
+	}
+}
+
 // lostCommand returns a command whose effect cannot be checked.
 func (b *bench) lostCommand() *engine.Task {
 	return b.typed(func(s *engine.Spec[addArgs, addState, addResults]) {

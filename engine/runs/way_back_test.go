@@ -61,6 +61,12 @@ func TestWayBackCoversLaterPhases(t *testing.T) {
 	}
 }
 
+func TestPlanOfResumeHasWayBackOfFinishedPhase(t *testing.T) {
+	b := newBackBench(t, "new", "check")
+	wantCode(t, b.run(b.p), ExitFailed)
+	want(t, "left", b.left(b.p), "prepare phase, prepare done, replace phase, swap done, back perhaps, start phase, configure done, new left")
+}
+
 func TestWayBackEndsTheRun(t *testing.T) {
 	b := newBackBench(t, "new")
 	o := b.run(b.p)

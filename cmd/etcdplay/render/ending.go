@@ -41,6 +41,7 @@ type change struct{ phase, task, address string }
 
 // rememberChange keeps a change for the end of the run.
 func (r *Reporter) rememberChange(e *runs.Entry, ev runs.Event) {
+	r.reached = append(r.reached, ev.Address)
 	switch {
 	case !ev.Changed || e.Kind == runs.CallEntry || runs.IsHook(ev.Address):
 	case ev.Place == engine.InPhase:
@@ -168,7 +169,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		fmt.Fprintf(&b, "\n  The cleanup is incomplete: these tasks failed, and %s: %s.\n", next, strings.Join(f.Owing, ", "))
 	}
 	if f.GoOn != "" {
-		how := r.describeRest() + " Fix the cause, then continue with:"
+		how := r.describeRest(f) + " Fix the cause, then continue with:"
 		closes := len(f.Spared) > 0 || strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
 		switch {
 		case f.WayBack == "done":
@@ -178,9 +179,9 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		case len(f.Spared) > 0:
 			how = fmt.Sprintf("Skipped, because another run has added a member there: %s. This run has nothing left to do there. To close it:", strings.Join(f.Spared, ", "))
 		case closes:
-			how = r.describeRest() + " This run cannot continue. To close it:"
+			how = r.describeRest(f) + " This run cannot continue. To close it:"
 		case ev.Status == runs.Interrupted:
-			how = r.describeRest() + " To continue:"
+			how = r.describeRest(f) + " To continue:"
 		}
 		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
 		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {
@@ -204,10 +205,11 @@ func explainStatus(status runs.Status, cause string) string {
 }
 
 // describeRest says what became of the changes that the run had made before it stopped, without
-// those of phases that were rescued.
-func (r *Reporter) describeRest() string {
+// those of phases that were rescued. A resume may stop before it has come to all changes of earlier processes.
+func (r *Reporter) describeRest(f *runs.Failure) string {
 	const mostNamed = 4
 	names := lists.Map(r.changes, func(c change) string { return c.task })
+	names = append(names, lists.Without(f.Earlier, r.reached...)...)
 	switch n := len(names); {
 	case n == 0:
 		return "Nothing else was changed."

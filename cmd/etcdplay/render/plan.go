@@ -237,7 +237,8 @@ func countFinished(entries []runs.Entry) int {
 		if e.Depth < entries[0].Depth || e.Kind == runs.PhaseEntry && e.Depth == entries[0].Depth {
 			break
 		}
-		if !e.Recorded {
+		followsFailure := e.Place == engine.InRescue && (e.Perhaps || e.Skipped) // the summary names a way back
+		if !e.Recorded && !followsFailure {
 			return 0
 		}
 		n++

@@ -50,6 +50,7 @@ type Reporter struct {
 	ignored []string          // addresses of the tasks whose failure was ignored
 	phase   string            // that the failure happened in
 	undid   map[string]string // what rescue and always tasks have done, by address
+	reached []string          // addresses of the tasks that this process has ended or replayed
 	changes []change          // that the run has made; none of a phase whose rescue has changed something
 	undoes  bool              // the rescue that runs has changed something
 	folding folding
@@ -129,7 +130,7 @@ func (r *Reporter) forgetProcess() {
 	r.printFolded()
 	r.Screen.Show()
 	r.part, r.place = "/", engine.InPhase // no phase is called so
-	r.entries, r.running, r.failed, r.undid, r.changes, r.undoes = nil, nil, nil, nil, nil, false
+	r.entries, r.running, r.failed, r.undid, r.reached, r.changes, r.undoes = nil, nil, nil, nil, nil, nil, false
 }
 
 // Tick redraws the live line, for its clock.

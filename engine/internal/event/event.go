@@ -59,6 +59,7 @@ type Failure struct {
 	GoOn    string        // the command that continues the run; "" if there is none
 	WayBack string        // "done" or "unfinished" if the run has turned back; GoOn then closes it, or finishes the way back
 	IsDown  bool          // no quorum answered when the run stopped
+	Earlier []string      // addresses of the tasks with which earlier processes have changed something, the oldest first
 }
 
 // IsFailedCheck reports whether ev is the end of an assertion whose condition does not hold.

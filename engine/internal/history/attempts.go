@@ -93,6 +93,16 @@ func (l FailLine) status() outcome.Status {
 	return outcome.Failed
 }
 
+// ListChanges returns the addresses of the finished tasks that have changed something, the oldest first, without hooks.
+func (f *State) ListChanges() (addresses []string) {
+	for _, address := range f.Order {
+		if f.Done[address].Changed && !evaluate.IsHook(address) {
+			addresses = lists.AppendNew(addresses, address)
+		}
+	}
+	return addresses
+}
+
 // DescribeChanges lists every task that has changed something, wholly or in part, but for
 // those in except.
 func (f *State) DescribeChanges(except []string) (notes []string) {
@@ -101,9 +111,9 @@ func (f *State) DescribeChanges(except []string) (notes []string) {
 		told[address] = true
 	}
 	var done []DoneLine
-	for _, address := range f.Order {
-		if l := f.Done[address]; l.Changed && !told[address] && !evaluate.IsHook(address) {
-			told[address], done = true, append(done, l)
+	for _, address := range f.ListChanges() {
+		if !told[address] {
+			told[address], done = true, append(done, f.Done[address])
 		}
 	}
 	notes = lists.Map(joinHosts(done), DoneLine.describe)

@@ -1,11 +1,8 @@
 package planner
 
 import (
-	"maps"
 	"slices"
 	"time"
-
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
@@ -18,15 +15,12 @@ func (w *planWalk) cleanupAt(ph *engine.Phase, s *engine.Scope) []Cleanup {
 	if w.resumed != nil || len(ph.Rescue)+len(ph.Always) == 0 {
 		return nil
 	}
-	inner := s.With(func(c *engine.Scope) {
-		c.Tasks = maps.Clone(s.Tasks)
-		for _, t := range ph.Tasks {
-			if _, planned := s.Tasks[t.Name]; !planned {
-				c.Tasks[t.Name] = evaluate.SkippedResults(t)
-			}
+	inner := evaluate.AfterUnknownError(s)
+	for _, t := range ph.Tasks {
+		if _, planned := s.Tasks[t.Name]; !planned {
+			inner.Tasks[t.Name] = evaluate.SkippedResults(t)
 		}
-		c.Error = cty.UnknownVal(cty.Object(map[string]cty.Type{"task": cty.String, "message": cty.String}))
-	})
+	}
 	var all []Cleanup
 	for _, t := range slices.Concat(ph.Rescue, ph.Always) {
 		if evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
@@ -40,24 +34,13 @@ func (w *planWalk) cleanupAt(ph *engine.Phase, s *engine.Scope) []Cleanup {
 // cleanupRounds returns the rounds of a task of rescue or always that would run.
 func (w *planWalk) cleanupRounds(t *engine.Task, s *engine.Scope) []Cleanup {
 	address := w.prefix + "task." + t.Name
-	rounds, known, ds := evaluate.LoopRounds(t, address, s)
-	if !known || ds.HasErrors() {
+	rounds, isKnown := evaluate.ListPossibleRounds(t, address, s)
+	if !isKnown {
 		return []Cleanup{{Address: address, Perhaps: true}}
 	}
 	var all []Cleanup
 	for _, r := range rounds {
-		host, s, _, _ := evaluate.TargetHost(t, r.Scope) // without a host, its condition is not known
-		c := Cleanup{Address: r.Address, Host: host}
-		if t.When != nil {
-			v, ds := t.When.Eval(s)
-			runs, known := evaluate.Bool(v)
-			if known && !runs && !ds.HasErrors() {
-				continue
-			}
-			c.Perhaps = !known || ds.HasErrors()
-		}
-		c.Starts = w.startsMember(t, host, r.Address, s)
-		all = append(all, c)
+		all = append(all, Cleanup{Address: r.Address, Host: r.Host, Perhaps: !r.IsCertain, Starts: w.startsMember(t, r.Host, r.Address, r.Scope)})
 	}
 	return all
 }

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
@@ -333,20 +331,16 @@ func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, key string, 
 		}
 		w.noteCleanup(w.plan.Entries[begun:], before, w.cleanupAt(ph, s))
 	}
-	if w.resumed != nil && w.resumed.past.Phases[key].State == history.PhaseOK {
-		for _, t := range ph.Rescue {
-			w.number++
-			s.Tasks[t.Name] = evaluate.SkippedResults(t)
-		}
-	} else if err := w.planRescue(ctx, ph, s); err != nil {
+	isFinished := w.resumed != nil && w.resumed.past.Phases[key].State == history.PhaseOK
+	if err := w.planRescue(ctx, ph, s, isFinished); err != nil {
 		return err
 	}
 	return w.planAlways(ctx, ph, s, perhaps)
 }
 
 // planRescue plans the rescue tasks on a copy of the model, since normally they do not run.
-// Their findings are warnings.
-func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
+// Their findings are warnings. Of a finished phase, only the way back can still run, which an abort plans in full.
+func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.Scope, isFinished bool) error {
 	if len(ph.Rescue) == 0 {
 		return nil
 	}
@@ -357,6 +351,12 @@ func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.S
 	}
 	inner := afterFailure(ph, s)
 	for _, t := range ph.Rescue {
+		coversLaterPhases := evaluate.IsWayBack(t) && !w.isAbort()
+		if isFinished && !coversLaterPhases {
+			w.number++
+			inner.Tasks[t.Name] = evaluate.SkippedResults(t)
+			continue
+		}
 		err := w.planLoop(ctx, t, inner, engine.InRescue, true)
 		if err != nil && !errors.Is(err, errPlanned) {
 			return err
@@ -375,10 +375,7 @@ func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.S
 
 // afterFailure returns a scope in which the results of the phase's tasks are not certain.
 func afterFailure(ph *engine.Phase, s *engine.Scope) *engine.Scope {
-	inner := s.With(func(c *engine.Scope) {
-		c.Tasks = maps.Clone(s.Tasks)
-		c.Error = cty.UnknownVal(cty.Object(map[string]cty.Type{"task": cty.String, "message": cty.String}))
-	})
+	inner := evaluate.AfterUnknownError(s)
 	for _, t := range ph.Tasks {
 		v := s.Tasks[t.Name]
 		switch {

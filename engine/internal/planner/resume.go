@@ -3,6 +3,7 @@ package planner
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // pastRun is an earlier run, for the plan of its resume or abort.
@@ -72,6 +74,7 @@ func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.P
 	if len(w.plan.Failed) > 0 {
 		why = prose.OneLine(w.plan.Failed[0].Detail)
 	}
+	isPremature := w.awaitsFirstAnswer(w.plan.cause)
 	w.plan.Failed, w.plan.cause = nil, nil
 	if len(w.plan.Entries) == begun {
 		e := w.newEntry(t, r.Address, place)
@@ -82,9 +85,28 @@ func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.P
 	}
 	e := &w.plan.Entries[begun]
 	e.Later, e.Doubt = true, why
+	if isPremature {
+		e.Doubt, e.Verdict, e.Checks = "", world.Verdict{}, append(e.Checks, safetyLater)
+	}
 	e.Needed = e.Effect == engine.Change || e.Effect == engine.Destroy
 	w.changed = before || e.Needed
 	return evaluate.UnknownResults(t)
+}
+
+// awaitsFirstAnswer reports whether a safety rule has refused only because no member answers now, although the plan has
+// started one by then. That happens if the run was interrupted while the whole cluster was stopped.
+func (w *planWalk) awaitsFirstAnswer(cause error) bool {
+	refusal, isRefusal := errors.AsType[*world.Refusal](cause)
+	if !isRefusal || w.world.Cluster.Known || slices.ContainsFunc(refusal.Failed, func(c world.Check) bool { return c.ID != "Q0" }) {
+		return false
+	}
+	for name, h := range w.world.Hosts {
+		state := h.Units[w.program.Cluster.On(name).Unit]
+		if state == "started" || state == "starting" {
+			return true
+		}
+	}
+	return false
 }
 
 // planRecorded adds the entry of a round that is done according to the journal; false if
