@@ -58,7 +58,8 @@ func (e RepairEnd) LeavesFaults() bool {
 
 // needs says what a person has to do for each need.
 var needs = map[check.Need]string{
-	check.NeedHost: "restore access to a host, or replace it", check.NeedDisk: "fix the disk problem", check.NeedCertificate: "fix the certificates",
+	check.NeedHost: "fix the problem on a host, or replace the host if it is lost",
+	check.NeedDisk: "fix the disk problem", check.NeedCertificate: "fix the certificates",
 	check.NeedNetwork: "fix the network", check.NeedProgram: "install the right etcd binary", check.NeedSettings: "correct the settings",
 	check.NeedData: "decide which data the cluster continues with",
 	check.NeedLock: "release the lock of the database", check.NeedCPU: "give etcd more CPU time", check.NeedMemory: "give etcd more memory",

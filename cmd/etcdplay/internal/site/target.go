@@ -31,7 +31,8 @@ type Target struct {
 func (s *Site) FindInventory(t *Target, playbook string) (string, error) {
 	path := cmp.Or(t.Inventory, s.Env["ETCDPLAY_INVENTORY"], searchInventory(playbook))
 	if path == "" {
-		return "", exit.Usagef("Pass one with --inventory FILE or in ETCDPLAY_INVENTORY. To practice, etcdplay sandbox up creates a cluster with its inventory.",
+		return "", exit.Usagef("Pass one with --inventory FILE or in ETCDPLAY_INVENTORY. To write one, run etcdplay init ssh://USER@HOST > inventory.hcl. "+
+			"To practice, etcdplay sandbox up creates a cluster with its inventory.",
 			"No inventory found: there is no inventory.hcl beside the playbook or in this directory.")
 	}
 	named := path
