@@ -127,11 +127,6 @@ func (l *lab) killAt(point int, args []string) string {
 	return id[1]
 }
 
-// unpinID takes the cluster ID and the token out of the inventory, since each restore changes them.
-func (c containerCluster) unpinID() {
-	c.lab.lab("exec", c.dir, "sed", "-i", "-E", `/^ *(id|token) +=/d`, c.file)
-}
-
 // finish resumes or aborts a run. What an abort leaves is for repair. All members have the same data afterwards.
 func (c containerCluster) finish(command, id string) {
 	if command == "resume" {

@@ -151,7 +151,12 @@ func (c containerCluster) backUpAndRestore() {
 	c.backUp()
 	c.etcdplay(0, c.overwriteGreeting()...)
 	c.awaitGreeting(1, 2, 3)
-	c.writeInventory() // the cluster has another ID now
+	c.unpinID()
+}
+
+// unpinID takes the cluster ID and the token out of the inventory, since each restore changes them.
+func (c containerCluster) unpinID() {
+	c.lab.lab("exec", c.dir, "sed", "-i", "-E", `/^ *(id|token) +=/d`, c.file)
 }
 
 // upgradeImage goes from 3.5 to 3.6. While one host lacks the image, no member may be stopped.
