@@ -639,3 +639,17 @@ func TestOneHasMoved(t *testing.T) {
 		t.Errorf("got %q for %+v, want to wait for an election", step.Command, r.Faults())
 	}
 }
+
+// The comparison of the sources also refuses to give up such writes, so TestDiagnosis alone does not hold this rule.
+func TestOldCopyWithWritesIsNoFault(t *testing.T) {
+	for writeTerm, want := range map[uint64]bool{2: true, 3: false} {
+		f := withData(3)
+		f.electOnOldData(writeTerm)
+		f.listSources()
+		findings := judge(f.Facts).Findings
+		got := slices.ContainsFunc(findings, func(f Finding) bool { return strings.Contains(f.Cause, "continues in a later term") })
+		if got != want {
+			t.Errorf("with a last write in term %d: the WAL is blamed: %t, want %t\n%+v", writeTerm, got, want, findings)
+		}
+	}
+}
