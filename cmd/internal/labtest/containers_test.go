@@ -152,6 +152,7 @@ func (c containerCluster) backUpAndRestore() {
 	c.etcdplay(0, c.overwriteGreeting()...)
 	c.awaitGreeting(1, 2, 3)
 	c.unpinID()
+	c.backUp() // or check would warn that all backups are from before the restore
 }
 
 // unpinID takes the cluster ID and the token out of the inventory, since each restore changes them.
