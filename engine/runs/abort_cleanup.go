@@ -115,14 +115,8 @@ func (w *runWalk) scopeAfterAnyEnd(open *engine.Phase, s *engine.Scope) *engine.
 	s = evaluate.AfterUnknownError(s)
 	for _, ph := range w.program.Phases {
 		for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
-			_, hasResults := s.Tasks[t.Name]
-			keys := w.past.Loops[w.prefix+"task."+t.Name]
-			switch {
-			case hasResults && ph != open:
-			case len(keys) > 0:
-				s.Tasks[t.Name] = evaluate.UniformResults(t, keys, evaluate.UnknownResults(t))
-			default:
-				s.Tasks[t.Name] = evaluate.UnknownTaskResults(t)
+			if _, hasResults := s.Tasks[t.Name]; !hasResults || ph == open {
+				s.Tasks[t.Name] = w.past.OpenResults(w.prefix, t)
 			}
 		}
 	}

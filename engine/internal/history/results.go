@@ -93,6 +93,20 @@ func (f *State) UnreachedResults(prefix string, t *engine.Task) cty.Value {
 	return evaluate.UniformResults(t, f.touchedLoops[prefix+"task."+t.Name], evaluate.NullResults(t, outcome.Skipped))
 }
 
+// OpenResults returns unknown results for a task. A loop has its keys if it has begun, or if an earlier attempt of it
+// may have changed something.
+func (f *State) OpenResults(prefix string, t *engine.Task) cty.Value {
+	address := prefix + "task." + t.Name
+	keys, hasBegun := f.Loops[address]
+	if !hasBegun {
+		keys = f.touchedLoops[address]
+	}
+	if len(keys) == 0 {
+		return evaluate.UnknownTaskResults(t)
+	}
+	return evaluate.UniformResults(t, keys, evaluate.UnknownResults(t))
+}
+
 // RecordedResults returns the results of a round according to the run journal, whether or not the round has ended.
 func (f *State) RecordedResults(t *engine.Task, address string) (cty.Value, error) {
 	l, ok := f.Done[address]

@@ -86,7 +86,7 @@ func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.
 		address := w.prefix + "task." + t.Name
 		if w.resumed.past.IsOpen(address) { // its results are known only during the run
 			if t.Looping() {
-				inner.Tasks[t.Name] = evaluate.UniformResults(t, w.resumed.past.Loops[address], evaluate.UnknownResults(t))
+				inner.Tasks[t.Name] = w.resumed.past.OpenResults(w.prefix, t)
 			}
 			continue
 		}

@@ -97,7 +97,9 @@ func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.P
 // started one by then. That happens if the run was interrupted while the whole cluster was stopped.
 func (w *planWalk) awaitsFirstAnswer(cause error) bool {
 	refusal, isRefusal := errors.AsType[*world.Refusal](cause)
-	if !isRefusal || w.world.Cluster.Known || slices.ContainsFunc(refusal.Failed, func(c world.Check) bool { return c.ID != "Q0" }) {
+	cluster := &w.world.Cluster
+	hasAnswered := cluster.Known || cluster.Refused || cluster.Split || cluster.ID != ""
+	if !isRefusal || hasAnswered || slices.ContainsFunc(refusal.Failed, func(c world.Check) bool { return c.ID != "Q0" }) {
 		return false
 	}
 	for name, h := range w.world.Hosts {
