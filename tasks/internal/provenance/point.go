@@ -22,7 +22,6 @@ type RestorePoint struct {
 	Token    string              `json:"token,omitempty"`
 	PeerURLs map[string][]string `json:"peer_urls,omitempty"` // of the inventory's members, by host
 	Version  string              `json:"version,omitempty"`   // of this member, if it served
-	MemberID string              `json:"member_id,omitempty"` // in the old data, if that was readable
 
 	Data        string `json:"data"` // the directory that is replaced: the data directory, or member in it
 	HadData     bool   `json:"had_data"`

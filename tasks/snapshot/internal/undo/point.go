@@ -105,7 +105,7 @@ func (a pointArgs) describeHost(ctx context.Context, l engine.Look) (provenance.
 		return p, err
 	}
 	owner, _ := systemd.OwnerOfData(ctx, l.Host, dir, c.Start()) // damaged data must not prevent its restore
-	p.DataCluster, p.MemberID = owner.Cluster, owner.Member
+	p.DataCluster = owner.Cluster
 	p.Files, err = readSettingsFiles(ctx, l, c)
 	return p, err
 }

@@ -41,7 +41,7 @@ type undoCheckArgs struct {
 }
 
 type undoCheckResults struct {
-	Replaced  bool     `play:"replaced" doc:"Whether there is anything to undo: data was swapped, or the old cluster is still stopped."`
+	Replaced  bool     `play:"replaced" doc:"Whether there is anything to undo: data was swapped, or the old cluster is still stopped. False if the old cluster has removed the swapped members, and is healthy."`
 	Formed    bool     `play:"formed" doc:"Whether voters of the restored cluster serve at all client_urls."`
 	LockedOut bool     `play:"locked_out" doc:"Whether all restored members run and have had a leader, but refuse the inventory's credentials."`
 	Problems  []string `play:"problems" doc:"Why the old cluster cannot be brought back, such as a host that does not answer."`
@@ -102,10 +102,12 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 			r.ClusterID, r.Term, r.Index = h.owner, h.usage.End.Term, h.usage.End.Index
 		}
 	}
-	if superseded := hosts.listSuperseded(&cluster); len(superseded) > 0 {
-		r.Replaced, r.Writes = false, nil
-		r.Problems = []string{"the old cluster serves again, without its earlier member on " + prose.List(superseded)}
-		r.Instead = "If one of its members is down, run " + advice.Inline("repair") + "."
+	old := hosts.surveyOldCluster(ctx, l)
+	if superseded := hosts.listSuperseded(&old, r.OldRevision); len(superseded) > 0 {
+		r.Replaced = !hosts.isOnlyOldClusterLeft(&old)
+		r.Problems = []string{"the old cluster runs again, without its earlier member on " + prose.List(superseded)}
+		r.Instead = "If the restore is still open, close it with " + advice.Inline("abort", a.Run) + ". Then run " + advice.Inline("repair") + "."
+		r.Writes = slices.DeleteFunc(slices.Clone(hosts), restoredHost.hasRejoined).listWrites()
 		return r, nil
 	}
 	if l.RunID == a.Run { // the restored cluster is not complete, so its members say nothing about later jobs

@@ -32,6 +32,7 @@ type restoredHost struct {
 	marker    provenance.Marker // in the data directory
 	owner     string            // the cluster ID in the data directory; "" if it is not readable
 	member    string            // the member ID there
+	oldMember string            // the ID of the old cluster's member in the data that was set aside; "" if there is none
 	settings  []provenance.SettingsFile
 	usage     *datadir.Usage // of the new data, if that is in place
 }
@@ -190,6 +191,9 @@ func (h *restoredHost) readFiles(ctx context.Context, l engine.Look, run string)
 		return err
 	}
 	h.owner, h.member = owner.Cluster, owner.Member
+	if h.oldMember, err = h.readOldMember(ctx, l); err != nil {
+		return err
+	}
 	h.data.isNew = h.hasNewData()
 	h.wal.isNew = h.hasNewWAL()
 	h.settings, err = rereadSettingsFiles(ctx, l, c, h.point)
@@ -198,13 +202,6 @@ func (h *restoredHost) readFiles(ctx context.Context, l engine.Look, run string)
 
 // isRestored reports whether the data directory was created from the snapshot. That of a member that has joined was not.
 func (h restoredHost) isRestored() bool { return h.marker.Run != "" && h.marker.Run == h.data.run }
-
-// hasRejoined reports whether the old cluster has got a new member here, so that the data which was set aside is that of
-// a removed one. An etcd that has started with the old settings on an empty directory differs: it has the old member ID.
-func (h restoredHost) hasRejoined() bool {
-	isOfOldCluster := h.owner != "" && h.owner == h.point.ClusterID && !h.isRestored()
-	return h.data.before && isOfOldCluster && h.member != h.point.MemberID
-}
 
 func (h restoredHost) hasNewData() bool {
 	switch {

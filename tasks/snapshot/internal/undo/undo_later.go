@@ -54,20 +54,6 @@ func (all restoredHosts) findLaterChange(inventory engine.Cluster, live *world.C
 	return ""
 }
 
-// listSuperseded returns the swapped hosts whose earlier members the old cluster has removed, if that cluster serves again.
-// The way back would stop it, and put back data with which no member can start.
-func (all restoredHosts) listSuperseded(live *world.Cluster) []string {
-	if !live.Known || live.Budget().LacksQuorum() {
-		return nil
-	}
-	return all.names(func(h restoredHost) bool {
-		hasOldWrites := slices.ContainsFunc(live.Members, func(m world.Member) bool { return m.Revision >= h.point.Revision })
-		isOldCluster := live.ID == h.point.ClusterID && hasOldWrites
-		isRemoved := h.point.MemberID != "" && live.Member(h.point.MemberID) == nil
-		return isOldCluster && h.data.isSwapped() && (isRemoved || h.hasRejoined())
-	})
-}
-
 // findOmitted is findLaterChange for members that only the data shows. The way back would leave them running.
 func (all restoredHosts) findOmitted(ctx context.Context, l engine.Look) string {
 	omitted := oldcluster.FindOmitted(ctx, l, all.names(restoredHost.hasNewData), world.Cluster{}).Members

@@ -44,29 +44,3 @@ func TestLaterChange(t *testing.T) {
 		}
 	}
 }
-
-func TestSuperseded(t *testing.T) {
-	for name, c := range map[string]struct {
-		change func(*restoredHost, *world.Cluster)
-		want   bool
-	}{
-		"removed": {func(*restoredHost, *world.Cluster) {}, true},
-		"replaced, with an older point": {func(h *restoredHost, _ *world.Cluster) {
-			h.point.MemberID, h.marker.Run, h.owner, h.member = "", "", "old", "2"
-		}, true},
-
-		"still listed":     {func(_ *restoredHost, c *world.Cluster) { c.Members[0].ID = "1" }, false},
-		"restored cluster": {func(_ *restoredHost, c *world.Cluster) { c.ID = "new" }, false},
-		"started empty":    {func(_ *restoredHost, c *world.Cluster) { c.Members[0].Revision = 1 }, false},
-		"no quorum":        {func(_ *restoredHost, c *world.Cluster) { c.Members[0].Health = world.Unhealthy }, false},
-		"not swapped":      {func(h *restoredHost, _ *world.Cluster) { h.data = swappedDir{live: true} }, false},
-	} {
-		host := newRestoredHost("a")
-		live := world.Cluster{Known: true, ID: "old", Members: []world.Member{{ID: "2", Name: "b", Health: world.Healthy, Revision: 10}}}
-		c.change(&host, &live)
-		got := restoredHosts{host}.listSuperseded(&live)
-		if (len(got) > 0) != c.want {
-			t.Errorf("%s: got %v, want superseded = %t", name, got, c.want)
-		}
-	}
-}

@@ -45,7 +45,8 @@ func (h restoredHost) findObstacle() string {
 	case isRestoredAgain:
 		return fmt.Sprintf("%s has the data of another restore, run %s", h.Host, h.marker.Run)
 	case h.hasRejoined():
-		return fmt.Sprintf("%s has data of the old cluster in %s again, so %s may be that of a removed member", h.Host, h.data.path, h.data.as("before"))
+		return fmt.Sprintf("on %s, %s and %s have the data of different members of the old cluster; move away the directory of the member that is no longer listed",
+			h.Host, h.data.path, h.data.as("before"))
 	}
 	if why := h.data.findObstacle(h.point.HadData); why != "" {
 		return fmt.Sprintf("on %s, %s", h.Host, why)

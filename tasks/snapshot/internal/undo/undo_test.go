@@ -25,9 +25,10 @@ import (
 func newRestoredHost(name string) restoredHost {
 	return restoredHost{
 		HostEvidence: world.HostEvidence{Host: name, Looked: true, Masked: true, Ours: true},
-		point:        provenance.RestorePoint{ClusterID: "old", MemberID: "1", Revision: 10, Data: "/etcd", HadData: true, Lost: []string{"c"}},
+		point:        provenance.RestorePoint{ClusterID: "old", Serving: true, Data: "/etcd", HadData: true, Lost: []string{"c"}},
 		data:         swappedDir{path: "/etcd", run: "r1", live: true, before: true, isNew: true},
 		marker:       provenance.Marker{Run: "r1", Revision: 10, ClusterID: "new"},
+		oldMember:    "1",
 		usage:        &datadir.Usage{HasWAL: true, Revision: 10},
 	}
 }
@@ -53,7 +54,7 @@ func TestUndoRule(t *testing.T) {
 		"old data is gone": {func(h *restoredHost) { h.data.before = false }, "/etcd.before-r1 is gone", false},
 		"old WAL is gone":  {func(h *restoredHost) { h.point.WALDir, h.point.HadWAL = "/wal", true }, "is gone", false},
 		"a later restore":  {func(h *restoredHost) { h.marker.Run = "r2" }, "another restore", false},
-		"rejoined":         {func(h *restoredHost) { h.marker.Run, h.owner, h.member = "", "old", "2" }, "a removed member", false},
+		"rejoined":         {func(h *restoredHost) { h.marker.Run, h.owner, h.member = "", "old", "2" }, "different members", false},
 		"started empty":    {func(h *restoredHost) { h.marker.Run, h.owner, h.member = "", "old", "1" }, "", true},
 	} {
 		hosts := restoredHosts{newRestoredHost("a"), newRestoredHost("b"), {HostEvidence: world.HostEvidence{Host: "c", Dead: true}}}
