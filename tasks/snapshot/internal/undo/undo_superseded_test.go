@@ -1,9 +1,16 @@
 package undo
 
 import (
+	"os"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/snaptest"
 )
 
 func TestSuperseded(t *testing.T) {
@@ -37,6 +44,28 @@ func TestSuperseded(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: an abort %s, want: it %s", name, got, c.want)
+		}
+	}
+}
+
+func TestOldMemberInEachLayout(t *testing.T) {
+	for name, layout := range snaptest.Layouts {
+		b := newUndoBench(t, layout.Mounted, layout.Log)
+		metadata, err := proto.Marshal(&etcdserverpb.Metadata{NodeID: new(uint64(2)), ClusterID: new(uint64(9))})
+		b.check(err)
+		b.check(os.RemoveAll(b.at(b.wal)))
+		w, err := wal.Create(zap.NewNop(), b.at(b.wal), metadata)
+		b.check(err)
+		b.check(w.Close())
+		b.swap(4)
+
+		var h restoredHost
+		b.check(h.readFiles(t.Context(), b.hands.Look, "r1"))
+		for cluster, want := range map[string]string{"9": "2", "8": ""} {
+			h.point.ClusterID = cluster
+			if got, err := h.readOldMember(t.Context(), b.hands.Look); got != want || err != nil {
+				t.Errorf("%s, old cluster %s: got %q, %v, want %q", name, cluster, got, err, want)
+			}
 		}
 	}
 }
