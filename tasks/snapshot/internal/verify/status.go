@@ -109,15 +109,14 @@ func readStatus(ctx context.Context, l engine.Look, q snapfile.StatusRequest) (r
 		request snapfile.StatusRequest
 		answer  statusAnswer
 	}
-	if l.Host == nil {
-		l.Say("checking %s", q.Path)
-		checking := memo.Shared[localCheck](l.Kept)
-		checking.Lock()
-		defer checking.Unlock()
+	var stamp string
+	recall := func() (statusAnswer, bool) {
+		stamp = memo.Stamp(ctx, l.Host, q.Path)
+		last, isKept := memo.Get[status](l.Kept, stamp)
+		return last.answer, isKept && last.request == q
 	}
-	stamp := memo.Stamp(ctx, l.Host, q.Path)
-	if last, ok := memo.Get[status](l.Kept, stamp); ok && last.request == q {
-		return last.answer, nil
+	if answer, isKnown := recall(); isKnown {
+		return answer, nil
 	}
 	file, err := snapfile.Stat(ctx, l, q.Path)
 	if err != nil {
@@ -125,6 +124,14 @@ func readStatus(ctx context.Context, l engine.Look, q snapfile.StatusRequest) (r
 	}
 	progress.Allow(l, 3*file.Size) // one checksum, and two walks of the database
 	defer snapfile.RepeatStatus(ctx, l, "checking %s, %d bytes", q.Path, file.Size)()
+	if l.Host == nil { // only now, because the wait needs the time and the progress lines of the check itself
+		checking := memo.Shared[localCheck](l.Kept)
+		checking.Lock()
+		defer checking.Unlock()
+		if answer, isKnown := recall(); isKnown {
+			return answer, nil
+		}
+	}
 	asked := q
 	if stamp != "" {
 		asked.Checked = snapfile.FindChecked(ctx, l, q.Path, q.Unhashed)

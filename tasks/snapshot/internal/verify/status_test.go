@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/snaptest"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/snapfile"
 )
@@ -103,4 +106,27 @@ func TestAlarm(t *testing.T) {
 	if ws := strings.Join(listWarnings(c), "; "); !strings.Contains(ws, "even_if_alarm=true") {
 		t.Errorf("warnings: %s", ws)
 	}
+}
+
+// A plan checks a large local snapshot in the background. The task that waits for that check must not look hung.
+func TestStatusReportsWhileItWaits(t *testing.T) {
+	var said atomic.Int32
+	repeated := make(chan struct{})
+	l := engine.Look{Kept: new(engine.Kept), Say: func(string, ...any) {
+		if said.Add(1) == 2 {
+			close(repeated)
+		}
+	}}
+	background := memo.Shared[localCheck](l.Kept)
+	background.Lock()
+	request := snapfile.StatusRequest{Path: filepath.Join(t.TempDir(), "backup.db")}
+	var reading sync.WaitGroup
+	reading.Go(func() { _, _ = readStatus(t.Context(), l, request) }) // only the wait matters, so the file is missing
+	select {
+	case <-repeated:
+	case <-time.After(30 * time.Second):
+		t.Error("the status was not repeated during the wait")
+	}
+	background.Unlock()
+	reading.Wait()
 }
