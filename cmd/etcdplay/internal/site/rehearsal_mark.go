@@ -21,11 +21,9 @@ func MarkRehearsal(s *sandbox.Sandbox) error {
 
 // IsRehearsal reports whether an inventory is that of a sandbox with the mark.
 func IsRehearsal(inv *inventory.Inventory) bool {
-	return slices.ContainsFunc(inv.Clusters, func(c engine.Cluster) bool {
-		hosts := inv.Hosts(c)
-		i := slices.IndexFunc(hosts, func(h engine.HostSpec) bool { return h.Connection.Kind == "sandbox" })
-		return i >= 0 && hasRehearsalMark(hosts[i].Connection.Dir)
-	})
+	hosts := listAllHosts(inv)
+	i := slices.IndexFunc(hosts, func(h engine.HostSpec) bool { return h.Connection.Kind == "sandbox" })
+	return i >= 0 && hasRehearsalMark(hosts[i].Connection.Dir)
 }
 
 func hasRehearsalMark(sandboxDir string) bool {

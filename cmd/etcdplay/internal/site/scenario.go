@@ -47,5 +47,13 @@ func (s *Site) refuseRealHosts(path, cluster string) error {
 }
 
 func hasHost(inv *inventory.Inventory, fits func(engine.HostSpec) bool) bool {
-	return slices.ContainsFunc(inv.Clusters, func(c engine.Cluster) bool { return slices.ContainsFunc(inv.Hosts(c), fits) })
+	return slices.ContainsFunc(listAllHosts(inv), fits)
+}
+
+// listAllHosts is for questions about connections. Any cluster sees all hosts, with the same connections.
+func listAllHosts(inv *inventory.Inventory) []engine.HostSpec {
+	if len(inv.Clusters) == 0 {
+		return nil
+	}
+	return inv.Hosts(inv.Clusters[0])
 }
