@@ -28,8 +28,7 @@ func describeMachine(ctx context.Context, s setup) (string, error) {
 	_, model, _ := strings.Cut(readText("/proc/cpuinfo"), "model name\t: ")
 	model, _, _ = strings.Cut(model, "\n")
 	text := fmt.Sprintf("%d processors (%s)", runtime.NumCPU(), model)
-	var load float64 // of the last minute, in which the lab has only booted
-	if fmt.Sscan(readText("/proc/loadavg"), &load); load > 2*float64(runtime.NumCPU()) {
+	if isBusy() {
 		text += " **that were overloaded with other work**"
 	}
 	for _, v := range [][]string{{s.Etcdplay, "version"}, {filepath.Join(s.Etcd, "etcd"), "--version"}, {"ssh", "-V"}} {
@@ -41,6 +40,17 @@ func describeMachine(ctx context.Context, s setup) (string, error) {
 		text += ", " + strings.Replace(first, " Version:", "", 1)
 	}
 	return text, nil
+}
+
+// isBusy reports whether other work takes most of the processor time. The load average would also count work that has
+// just ended, such as the build.
+func isBusy() bool {
+	var up, idle, laterUp, laterIdle float64
+	fmt.Sscan(readText("/proc/uptime"), &up, &idle)
+	time.Sleep(5 * time.Second)
+	fmt.Sscan(readText("/proc/uptime"), &laterUp, &laterIdle)
+	available := (laterUp - up) * float64(runtime.NumCPU())
+	return laterIdle-idle < available/2
 }
 
 // record replaces the figures of a part, unless that is "", and writes the document with those of all parts.
