@@ -116,7 +116,7 @@ func (w *wreck) cutWAL() {
 	w.walEnd, w.isWALCut = w.walEnd[:len(w.walEnd)-1-w.random.IntN(60_000)], true
 }
 
-// start lets the member's etcd start, and keeps what that makes of the database. It reports whether etcd has served.
+// start lets the member's etcd start, and keeps what that makes of the database and the WAL. It reports whether etcd has served.
 func (w *wreck) start(t testing.TB) bool {
 	dir := t.TempDir()
 	defer os.RemoveAll(dir)
@@ -124,13 +124,13 @@ func (w *wreck) start(t testing.TB) bool {
 	for _, snap := range snaps {
 		writeFile(t, filepath.Join(dir, "member/snap", filepath.Base(snap)), readFile(t, snap))
 	}
-	writeFile(t, filepath.Join(dir, "member/wal", filepath.Base(w.wal[2])), w.walEnd)
+	wal := writeFile(t, filepath.Join(dir, "member/wal", filepath.Base(w.wal[2])), w.walEnd)
 	database := writeFile(t, filepath.Join(dir, "member/snap/db"), w.database)
 	s := startServer(t, w.binary, dir, 5*time.Second, "--backend-batch-limit=1")
 	if s != nil {
 		s.kill()
 	}
-	w.database = readFile(t, database)
+	w.database, w.walEnd = readFile(t, database), readFile(t, wal)
 	return s != nil
 }
 
