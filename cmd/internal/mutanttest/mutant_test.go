@@ -112,7 +112,7 @@ func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
 	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=", "GOGC=400") // the compiler is faster with fewer garbage collections
-	if m.pkg == drills { // their own build of etcdplay would not get the bug
+	if m.pkg == drills {                                          // their own build of etcdplay would not get the bug
 		programs := t.TempDir()
 		args := slices.Concat([]string{"build", "-buildvcs=false", "-o", programs + "/plain/etcdplay"}, flags, []string{"./cmd/etcdplay"})
 		build := exec.CommandContext(t.Context(), "go", args...)
