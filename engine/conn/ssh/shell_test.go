@@ -240,12 +240,13 @@ func TestShellQueries(t *testing.T) {
 	sh := func(script string) conn.Command {
 		return conn.Command{Argv: []string{"sh", "-c", script}, Env: map[string]string{"A": "b c=d\n"}, Dir: dir}
 	}
+	late := sh("(sleep 0.1; echo late) &")
 	for _, c := range []conn.Command{
 		sh("echo out; echo err >&2; exit 3"),
 		sh("kill -9 $$"),
 		sh("env | sort; pwd; umask; cat; trap"),
 		sh("head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2"),
-		sh("(sleep 0.1; echo late) &"),
+		late,
 		sh("exec >&- 2>&-; sleep 0.1; exit 4"),
 		{Argv: []string{"no-such-program"}},
 		{Argv: []string{"/no/such/program"}},
@@ -254,6 +255,10 @@ func TestShellQueries(t *testing.T) {
 		{Argv: []string{"cat"}, Stdin: []byte("by a shell")},
 	} {
 		want, err1 := direct.Query(t.Context(), c)
+		// Go waits only briefly for the output of a grandchild, which a busy machine may run too late.
+		for try := 0; try < 5 && slices.Equal(c.Argv, late.Argv) && len(want.Stdout) == 0; try++ {
+			want, err1 = direct.Query(t.Context(), c)
+		}
 		got, err2 := shell.Query(t.Context(), c)
 		if got.ExitCode != want.ExitCode || got.Truncated != want.Truncated || !bytes.Equal(got.Stdout, want.Stdout) || !bytes.Equal(got.Stderr, want.Stderr) || kindOf(err1) != kindOf(err2) {
 			t.Errorf("%q: got %d %.300q %.300q, %v, want %d %.300q %.300q, %v", c.Argv, got.ExitCode, got.Stdout, got.Stderr, err2, want.ExitCode, want.Stdout, want.Stderr, err1)
