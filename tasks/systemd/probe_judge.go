@@ -32,13 +32,6 @@ func (t *probe) judgeStart(ctx context.Context, inode uint64, edited []engine.Di
 			describeDatabase(p), t.Cluster.DataDir)
 	}
 	wrong := t.judgeSettings(ctx, p, edited)
-	if wrong != nil {
-		// A process is not read in one moment, so its command line or sockets may be from before etcd was up. Now
-		// that etcd waits for the lock, they no longer change.
-		if again, err := t.awaitDatabase(ctx, inode); err == nil && again.PID == p.PID {
-			p, wrong = again, t.judgeSettings(ctx, again, edited)
-		}
-	}
 	if _, isUnread := errors.AsType[notProbed](wrong); wrong != nil && !isUnread {
 		return wrong
 	}

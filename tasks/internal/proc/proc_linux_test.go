@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"os/signal"
 	"os/user"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,9 @@ import (
 
 // TestMain holds files and a port as etcd does, if the test program is started under its name.
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "etcd-wrapper" {
+		becomeEtcdOnSignal()
+	}
 	if filepath.Base(os.Args[0]) != "etcd" {
 		os.Exit(m.Run())
 	}
@@ -35,6 +39,14 @@ func TestMain(m *testing.M) {
 	defer c.Close()
 	_, _ = c.Write([]byte{1})
 	_, _ = io.Copy(io.Discard, c)
+}
+
+func becomeEtcdOnSignal() {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR1)
+	fmt.Fprintln(os.Stderr, "waiting")
+	<-signals
+	panic(syscall.Exec("./etcd", []string{"./etcd", "--name=new"}, []string{"ETCD_DATA_DIR=data"}))
 }
 
 func must(t *testing.T, err error) {
@@ -84,7 +96,11 @@ func (s started) find(t *testing.T) Process {
 	must(t, err)
 	all, err := List(t.Context(), h)
 	must(t, err)
-	if i := slices.IndexFunc(all.Processes, func(p Process) bool { return p.PID == s.pid }); i >= 0 {
+	return findProcess(all, s.pid)
+}
+
+func findProcess(all Host, pid int) Process {
+	if i := slices.IndexFunc(all.Processes, func(p Process) bool { return p.PID == pid }); i >= 0 {
 		return all.Processes[i]
 	}
 	return Process{}
@@ -123,6 +139,41 @@ func TestListFollowsFiles(t *testing.T) {
 	must(t, syscall.Kill(s.pid, syscall.SIGSTOP))
 	if p := s.find(t); p.Database != (File{moved, inode, true, true}) || len(p.Logs) != 1 || !p.Logs[0].Deleted || !p.Frozen {
 		t.Errorf("deleted and frozen: got %+v", p)
+	}
+}
+
+// A start probe polls until the database is open, and then judges the settings of that same reading.
+func TestListOfWrapperThatBecomesEtcd(t *testing.T) {
+	dir := t.TempDir()
+	program, err := os.Executable()
+	must(t, err)
+	const prepare = `mkdir -p data/member/snap data/member/wal; ln -s "$0" etcd; ln -s "$0" etcd-wrapper; exec ./etcd-wrapper >started`
+	wrapper := exec.Command("sh", "-c", prepare, program)
+	wrapper.Dir = dir
+	announcement, err := wrapper.StderrPipe()
+	must(t, err)
+	must(t, wrapper.Start())
+	t.Cleanup(func() {
+		_ = wrapper.Process.Kill()
+		_ = wrapper.Wait() // it was killed
+	})
+	_, err = announcement.Read(make([]byte, 1))
+	must(t, err)
+
+	// The script's ls lets the wrapper go on, and waits until etcd is up.
+	const lateLs = `ls() {
+		case $2 in /proc/$WRAPPER/*) kill -USR1 "$WRAPPER" && until [ -s "$STARTED" ]; do sleep 0.01; done ;; esac
+		command ls "$@"
+	}
+	`
+	reading := exec.Command("sh", "-c", lateLs+script)
+	reading.Env = append(os.Environ(), fmt.Sprint("WRAPPER=", wrapper.Process.Pid), "STARTED="+filepath.Join(dir, "started"))
+	printed, err := reading.Output()
+	must(t, err)
+
+	p := findProcess(parseHost(string(printed)), wrapper.Process.Pid)
+	if got, want := fmt.Sprint(p.Argv, p.Env), "[./etcd --name=new] map[ETCD_DATA_DIR:data]"; p.Database.Inode == 0 || got != want {
+		t.Errorf("got %s with the database %+v, want %s with an open database", got, p.Database, want)
 	}
 }
 

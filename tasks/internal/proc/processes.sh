@@ -99,9 +99,10 @@ for p in $found; do
 		own=$(cat /proc/self/stat) && set -- ${own##*) } && echo "clock $(date +%s.%N) ${20}"
 	fi
 	echo "process ${p#/proc/} ${stat##*) }"
+	# A wrapper may become etcd at any moment. In this order, a process with an open database has the arguments of etcd.
+	print_links "$p" | print_files "$p"
 	printf 'argv %s\n' "$(tr '\000\n' '\001 ' <"$p/cmdline")"
 	variables=$(tr '\000\n' '\n ' <"$p/environ") && printf '%s\n' "environ" "$variables" | sed -n '1p; s/^ETCD_/variable &/p'
-	print_links "$p" | print_files "$p"
 	[ -n "$SANDBOX_ROOT" ] || print_cgroups cgroup "$p"
 	! is_frozen "$p" || echo frozen
 	[ ! -e "$p/root" ] || [ "$p/root" -ef / ] || { echo contained && print_volumes "$p"; }
