@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -76,18 +75,10 @@ func (w *planWalk) planClosingRound(t *engine.Task, r evaluate.Round, place engi
 
 // planCleanup plans rescue and always of a phase, with the recorded results of its tasks.
 func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
-	inner := afterFailure(ph, s.With(func(c *engine.Scope) {
-		c.Tasks = maps.Clone(s.Tasks)
-		for _, t := range ph.Tasks {
-			c.Tasks[t.Name] = evaluate.SkippedResults(t)
-		}
-	}))
+	inner := evaluate.AfterUnknownError(s)
 	for _, t := range ph.Tasks {
-		address := w.prefix + "task." + t.Name
-		if w.resumed.past.IsOpen(address) { // its results are known only during the run
-			if t.Looping() {
-				inner.Tasks[t.Name] = w.resumed.past.OpenResults(w.prefix, t)
-			}
+		if w.resumed.past.IsOpen(w.prefix + "task." + t.Name) { // its results are known only during the run
+			inner.Tasks[t.Name] = w.resumed.past.OpenResults(w.prefix, t)
 			continue
 		}
 		if err := w.resumed.past.RestoreResults(w.prefix, t, inner); err != nil {
