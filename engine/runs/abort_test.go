@@ -47,6 +47,31 @@ func TestAbortOmitsCleanupThatIsRuledOut(t *testing.T) {
 	}
 }
 
+// The swap has changed a host and failed. The resumed phase is cut off before it reaches the swap again.
+func TestAbortOmitsCleanupThatAnEarlierAttemptRulesOut(t *testing.T) {
+	b := newBench(t)
+	isResumed := false
+	blind := b.typed(func(s *engine.Spec[addArgs, addState, addResults]) { s.Settle = nil })
+	blind.When = expr{f: func(*engine.Scope) cty.Value { return cty.BoolVal(isResumed) }}
+	swap := b.onAllHosts(func(*addSpec) {}).Phases[0].Tasks[0]
+	swap.Parallel = nil
+	release, due := b.add("release", "release"), b.add("due", "due")
+	release.When = expr{tasks: []string{swap.Name}, f: func(s *engine.Scope) cty.Value {
+		return s.Tasks[swap.Name].Length().Equals(cty.Zero)
+	}}
+	p := b.program(&engine.Phase{Name: "replace", Tasks: []*engine.Task{blind, swap}, Rescue: []*engine.Task{release, due}})
+	b.failStep("b")
+	wantCode(t, b.run(p), ExitFailed)
+
+	isResumed = true
+	ctx := b.cancelAfter("one")
+	wantCode(t, Resume(ctx, p, b.env, b.record(), ResumeOptions{StateDir: b.state}), ExitInterrupted)
+	b.site.after = nil
+	if o := b.abort(p); o.Failure == nil || !strings.Contains(o.Failure.Cause, "skipped: task.due.") {
+		t.Errorf("got %+v, want only task.due to be named", o.Failure)
+	}
+}
+
 // lostCommand returns a command whose effect cannot be checked.
 func (b *bench) lostCommand() *engine.Task {
 	return b.typed(func(s *engine.Spec[addArgs, addState, addResults]) {

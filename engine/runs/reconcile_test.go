@@ -18,6 +18,12 @@ import (
 // cutOff runs p until the process ends at once, after the change of this key.
 func (b *bench) cutOff(t *testing.T, p *engine.Program, key string) {
 	t.Helper()
+	wantCode(t, Run(b.cancelAfter(key), p, b.env, nil, RunOptions{StateDir: b.state}), ExitInterrupted)
+	b.site.after = nil
+}
+
+// cancelAfter returns a context that ends when a key was changed, before the answer arrives.
+func (b *bench) cancelAfter(key string) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	b.site.after = func(changed string) error {
 		if changed == key {
@@ -25,8 +31,7 @@ func (b *bench) cutOff(t *testing.T, p *engine.Program, key string) {
 		}
 		return ctx.Err()
 	}
-	wantCode(t, Run(ctx, p, b.env, nil, RunOptions{StateDir: b.state}), ExitInterrupted)
-	b.site.after = nil
+	return ctx
 }
 
 // TestResumeBelievesWhatItSees: what Settle says of an open task decides whether
