@@ -110,6 +110,7 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 		r.Writes = slices.DeleteFunc(slices.Clone(hosts), restoredHost.hasRejoined).listWrites()
 		return r, nil
 	}
+	r.Problems = append(r.Problems, hosts.listUnproven(&old)...)
 	if l.RunID == a.Run { // the restored cluster is not complete, so its members say nothing about later jobs
 		return r, nil
 	}

@@ -45,7 +45,7 @@ func (h restoredHost) findObstacle() string {
 	case isRestoredAgain:
 		return fmt.Sprintf("%s has the data of another restore, run %s", h.Host, h.marker.Run)
 	case h.hasRejoined():
-		return fmt.Sprintf("on %s, %s and %s have the data of different members of the old cluster; move away the directory of the member that is no longer listed",
+		return fmt.Sprintf("on %s, %s and %s may have the data of different members of the old cluster; move away the directory of the member that is no longer listed",
 			h.Host, h.data.path, h.data.as("before"))
 	}
 	if why := h.data.findObstacle(h.point.HadData); why != "" {

@@ -3,11 +3,13 @@ package undo
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
@@ -18,40 +20,58 @@ import (
 // While a restore is interrupted, somebody may start the old members again, and remove or replace the member of a
 // swapped host. The way back would then stop a healthy cluster, and put back data with which no member can start.
 
+// isSetAside reports whether the old member cannot start here, because the restore has moved its data or its WAL.
+func (h restoredHost) isSetAside() bool { return h.data.before || h.wal.before }
+
+// findOldDirs returns where the old member's data and WAL are, after any rename of the swap or of the way back.
+func (h restoredHost) findOldDirs(dataDir string) ondisk.Dirs {
+	old := ondisk.Dirs{Data: h.data.as("before"), WAL: h.wal.as("before")}
+	switch {
+	case !h.point.HasSeparateWAL():
+		wal := cmp.Or(h.point.WALDir, ondisk.DefaultDirs(dataDir).WAL)
+		old.WAL = old.Data + strings.TrimPrefix(wal, h.data.path)
+	case h.point.HadWAL && !h.wal.before:
+		old.WAL = h.wal.path
+	}
+	return old
+}
+
 // readOldMember returns the member ID in the WAL that was set aside; "" unless that is a readable WAL of the old cluster.
 func (h restoredHost) readOldMember(ctx context.Context, l engine.Look) (string, error) {
-	if !h.data.before {
+	if !h.isSetAside() {
 		return "", nil
 	}
-	aside := ondisk.Dirs{Data: h.data.as("before"), WAL: h.wal.as("before")}
-	if !h.point.HasSeparateWAL() {
-		wal := cmp.Or(h.point.WALDir, ondisk.DefaultDirs(l.Cluster.DataDir).WAL)
-		aside.WAL = aside.Data + strings.TrimPrefix(wal, h.data.path)
-	}
-	owner, err := inspect.ReadOwner(ctx, l.Host, aside)
+	owner, err := inspect.ReadOwner(ctx, l.Host, h.findOldDirs(l.Cluster.DataDir))
 	if owner.Cluster != h.point.ClusterID {
 		return "", err
 	}
 	return owner.Member, err
 }
 
-// hasRejoined reports whether the old cluster has got a new member on this host. An etcd that has started with the old
-// settings on an empty directory differs, because it has the old member ID.
-func (h restoredHost) hasRejoined() bool {
-	isOfOldCluster := h.owner == h.point.ClusterID && !h.isRestored()
-	return isOfOldCluster && h.oldMember != "" && h.member != h.oldMember
+// hasOldClusterData reports whether the data that etcd would start on is known to be of the old cluster.
+func (h restoredHost) hasOldClusterData() bool {
+	return h.owner != "" && h.owner == h.point.ClusterID && !h.isRestored()
 }
+
+// hasRejoined reports whether the old cluster has got a new member on this host. An etcd that has started with the old
+// settings on an empty directory differs only if the WAL that was set aside shows the same member ID.
+func (h restoredHost) hasRejoined() bool {
+	return h.isSetAside() && h.hasOldClusterData() && h.member != h.oldMember
+}
+
+// wasListed reports whether the restore has set aside a member that the old cluster is known to have had.
+func (h restoredHost) wasListed() bool { return h.isSetAside() && h.point.Serving }
 
 // runsOldCluster reports whether etcd runs here on data of the old cluster.
 func (h restoredHost) runsOldCluster() bool {
-	return h.Running && h.owner != "" && h.owner == h.point.ClusterID
+	isUntouched := h.unread == "" && !h.data.isSwapped() && !h.wal.isSwapped()
+	return h.Running && !h.Failing && (isUntouched || h.hasOldClusterData())
 }
 
 // surveyOldCluster asks only the hosts that run the old cluster, because restored members may answer on the others.
 func (all restoredHosts) surveyOldCluster(ctx context.Context, l engine.Look) world.Cluster {
 	running := all.names(restoredHost.runsOldCluster)
-	isAnySwapped := slices.ContainsFunc(all, func(h restoredHost) bool { return h.data.before })
-	if len(running) == 0 || !isAnySwapped {
+	if len(running) == 0 || !slices.ContainsFunc(all, restoredHost.isSetAside) {
 		return world.Cluster{}
 	}
 	return survey.Cluster(ctx, l, remains.EndpointsWithout(l.Cluster, lists.Without(l.Cluster.Members, running...)))
@@ -65,10 +85,39 @@ func (all restoredHosts) listSuperseded(old *world.Cluster, oldRevision int64) [
 		return nil
 	}
 	return all.names(func(h restoredHost) bool {
-		wasListed := h.point.Serving && h.oldMember != ""
-		isRemoved := wasListed && old.Member(h.oldMember) == nil
+		isRemoved := h.wasListed() && h.oldMember != "" && old.Member(h.oldMember) == nil
 		return old.ID == h.point.ClusterID && (isRemoved || h.hasRejoined())
 	})
+}
+
+// listUnproven returns an obstacle if the old cluster runs again, and is not known to have kept the members that were
+// set aside. An empty result of listSuperseded does not prove that.
+func (all restoredHosts) listUnproven(old *world.Cluster) []string {
+	running, listed := all.names(restoredHost.runsOldCluster), all.names(restoredHost.wasListed)
+	if len(running) == 0 || len(listed) == 0 {
+		return nil
+	}
+	unheard := all.names(func(h restoredHost) bool { return h.runsOldCluster() && !h.hasAnsweredIn(old) })
+	nameless := all.names(func(h restoredHost) bool { return h.wasListed() && h.oldMember == "" })
+	var why string
+	switch {
+	case len(unheard) > 0 && old.Why != "":
+		why = old.Why
+	case len(unheard) > 0:
+		why = "no member of the old cluster answers on " + prose.List(unheard)
+	case len(nameless) > 0:
+		why = "the WAL that was set aside on " + prose.List(nameless) + " is unreadable"
+	default:
+		return nil
+	}
+	return []string{fmt.Sprintf("etcd runs on the old data again, and it is not known whether that cluster has removed its member on %s (%s); "+
+		"to roll back nevertheless, first stop etcd on %s", prose.List(listed), why, prose.List(running))}
+}
+
+// hasAnsweredIn reports whether the survey of the old cluster has an answer from this host.
+func (h restoredHost) hasAnsweredIn(old *world.Cluster) bool {
+	m := old.OnHost(h.Host)
+	return old.Known && old.ID == h.point.ClusterID && m != nil && m.Endpoint != ""
 }
 
 // isOnlyOldClusterLeft reports whether all members of the old cluster serve, and no host may run a restored member.

@@ -55,6 +55,7 @@ func TestUndoRule(t *testing.T) {
 		"old WAL is gone":  {func(h *restoredHost) { h.point.WALDir, h.point.HadWAL = "/wal", true }, "is gone", false},
 		"a later restore":  {func(h *restoredHost) { h.marker.Run = "r2" }, "another restore", false},
 		"rejoined":         {func(h *restoredHost) { h.marker.Run, h.owner, h.member = "", "old", "2" }, "different members", false},
+		"perhaps rejoined": {func(h *restoredHost) { h.marker.Run, h.owner, h.member, h.oldMember = "", "old", "2", "" }, "different members", false},
 		"started empty":    {func(h *restoredHost) { h.marker.Run, h.owner, h.member = "", "old", "1" }, "", true},
 	} {
 		hosts := restoredHosts{newRestoredHost("a"), newRestoredHost("b"), {HostEvidence: world.HostEvidence{Host: "c", Dead: true}}}
@@ -116,10 +117,14 @@ func newUndoBench(t *testing.T, isMounted bool, wal string) *undoBench {
 	b.hands.At = func(context.Context, string) (conn.Reader, error) { return b.host, nil }
 	b.put(b.at("etcd/member/snap/db"), "old data")
 	b.put(b.at(b.wal+"/0.wal"), "old WAL")
-	s, err := observePoint(t.Context(), b.hands.Look, b.args)
-	b.check(err)
-	b.check(writePrivately(t.Context(), b.host, provenance.PointPath(b.at("etcd"), "r1"), s.now))
+	b.savePoint()
 	return b
+}
+
+func (b *undoBench) savePoint() {
+	s, err := observePoint(b.t.Context(), b.hands.Look, b.args)
+	b.check(err)
+	b.check(writePrivately(b.t.Context(), b.host, provenance.PointPath(b.at("etcd"), "r1"), s.now))
 }
 
 func (b *undoBench) at(p string) string { return filepath.Join(b.dir, p) }
