@@ -63,15 +63,15 @@ func findIntactRoot(f *pages.File) *pages.Root {
 	return nil
 }
 
+// findOwnSnapshot returns the member's database as it is. It has no root unless it is intact.
+func (j *job) findOwnSnapshot() snapshot {
+	return snapshot{title: databaseTitle, file: j.file, root: findIntactRoot(j.file)}
+}
+
 // listBases yields the bases that a span continues and that pass the audit. Those with checksums come first.
 func (j *job) listBases(span *entries.Span) iter.Seq[*base] {
 	return func(yield func(*base) bool) {
 		offer := func(b *base) (more bool) { return b == nil || !j.passesAudit(b) || yield(b) }
-		own := snapshot{title: databaseTitle, file: j.file, root: findIntactRoot(j.file)}
-		isAhead := own.root != nil && j.endsBefore(span, own.root.Index)
-		if isAhead && !j.isContradicted && !offer(j.joinByIndex(FromDatabase, own, span)) {
-			return
-		}
 		for _, s := range j.snapshots {
 			if !offer(j.joinByIndex(FromSnapshot, s, span)) {
 				return
@@ -88,6 +88,7 @@ func (j *job) listBases(span *entries.Span) iter.Seq[*base] {
 				return
 			}
 		}
+		own := j.findOwnSnapshot()
 		if own.root != nil && own.root.Index <= span.Last() && !hasJoined {
 			offer(j.joinByIndex(FromDatabase, own, span))
 		}

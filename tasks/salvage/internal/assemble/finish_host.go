@@ -167,7 +167,7 @@ func (j *job) findCommitted(r *result) int64 {
 		return r.revision
 	}
 	committed := max(j.wal.Commit, j.findApplied())
-	if b.span.Last() < j.wal.Last() { // the lost records may have replaced the last entries of the span
+	if b.span.Last() < max(j.wal.Last(), j.findApplied()) { // the lost records may have replaced the last entries of the span
 		committed = b.span.Commit
 	}
 	uncommitted := b.span.Count(entries.Writes, max(committed, b.index), b.span.Last())

@@ -16,8 +16,11 @@ import (
 func (j *job) replayProven(ctx context.Context) (*result, error) {
 	for _, span := range slices.Backward(j.listSpans()) {
 		r, err := j.replaySpan(ctx, span)
-		if r != nil || err != nil {
-			return r, err
+		if err != nil {
+			return nil, err
+		}
+		if r != nil {
+			return j.preferDatabaseAhead(ctx, r)
 		}
 	}
 	return nil, ctx.Err()

@@ -58,14 +58,20 @@ func BenchmarkDamages(b *testing.B) {
 					all.add(d.name+", sample: salvage", o)
 					all.add(d.name+", sample: revert-meta-page", revertMetaPage(b, bbolt, *w))
 				}
-				after := ", after a failed start"
-				if w.start(b) {
+				after, walBefore := ", after a failed start", w.walEnd
+				hasServed := w.start(b)
+				if hasServed {
 					after = ", after etcd has served"
 				}
 				o = w.salvage(b, name+after, w.request(b))
 				all.add(d.name+after, o)
 				if !o.Complete {
 					fmt.Println(release, name+after, len(o.wrong), "wrong:", o.Problems, o.Lost)
+				}
+				if hasServed {
+					after += " and the WAL has lost that start"
+					w.walEnd = walBefore
+					all.add(d.name+after, w.salvage(b, name+after, w.request(b)))
 				}
 			}
 			for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -46,12 +46,21 @@ func (w *writer) putPlain(key, value string) {
 
 // stop returns the request for the member's own files. The WAL loses its first entry, so that a base is needed.
 func (w *writer) stop() (*wreck, Request) {
+	stopped, q := w.stopWithWholeWAL()
+	writeFile(w.t, q.WAL[0], withoutFirstEntry(readFile(w.t, q.WAL[0])))
+	return stopped, q
+}
+
+func withoutFirstEntry(wal []byte) []byte {
+	return bytes.Replace(wal, []byte("peerURLs"), []byte("damaged!"), 1)
+}
+
+func (w *writer) stopWithWholeWAL() (*wreck, Request) {
 	w.must(w.root.UserList(w.t.Context()))
 	w.server.kill()
 	dir := w.t.TempDir()
 	q := Request{Database: filepath.Join(w.dir, "member/snap/db"), Etcd: w.binary, Scratch: dir, To: filepath.Join(dir, "salvaged.db")}
 	q.WAL, _ = filepath.Glob(filepath.Join(w.dir, "member/wal/*.wal"))
-	writeFile(w.t, q.WAL[0], bytes.Replace(readFile(w.t, q.WAL[0]), []byte("peerURLs"), []byte("damaged!"), 1))
 	return &wreck{history: w.history, commit: w.now}, q
 }
 
