@@ -2,11 +2,14 @@ package assemble
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/wal"
@@ -18,60 +21,113 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
 )
 
-// TestDatabaseAhead has an intact database whose index is beyond the WAL. etcd has started again after revision 31,
-// perhaps on a damaged database, and the WAL has lost all entries since.
+// aheadCase is a member that writes 29 keys and /last, and starts again, perhaps on a damaged database. The WAL then
+// loses all entries since that start, so that the database is intact, and its index is beyond the WAL.
+type aheadCase struct {
+	before, later []func(*writer) // before the 29 keys, and after the start
+	damage        func(*testing.T, string)
+	hasBackup     bool
+	hole          string // a key whose entry in the WAL is damaged
+	want          string // the beginning of the verdict
+	doubtful      string
+}
+
+var aheadValue = strings.Repeat("v", 700)
+
+func (c aheadCase) write(t *testing.T) (*wreck, Request) {
+	writer := beginSmall(t)
+	for _, step := range c.before {
+		step(writer)
+	}
+	writer.putMany(29, aheadValue)
+	backup := writer.save()
+	writer.putPlain("/last", "last"+aheadValue)
+	writer.save() // a snapshot makes etcd commit its database
+	_, q := writer.stopWithWholeWAL()
+	walBefore := withoutFirstEntry(readFile(t, q.WAL[0]))
+	if c.hole != "" {
+		walBefore = bytes.Replace(walBefore, []byte(c.hole), bytes.ToUpper([]byte(c.hole)), 1)
+	}
+	if c.damage != nil {
+		c.damage(t, q.Database)
+	}
+	writer.restart()
+	if writer.hasAuth {
+		writer.root = writer.server.connect(t, "root")
+	}
+	for _, step := range c.later {
+		step(writer)
+	}
+	writer.save()
+	w, q := writer.stopWithWholeWAL()
+	writeFile(t, q.WAL[0], walBefore)
+	w.isWALCut = true
+	if c.hasBackup {
+		q.Bases = []Base{{backup, "the backup"}}
+	}
+	return w, q
+}
+
 func TestDatabaseAhead(t *testing.T) {
 	findEtcd(t, "3.5")
-	value := strings.Repeat("v", 700)
 	garble := func(t *testing.T, path string) {
-		writeFile(t, path, bytes.ReplaceAll(readFile(t, path), []byte("last"+value), []byte("lost"+value)))
+		writeFile(t, path, bytes.ReplaceAll(readFile(t, path), []byte("last"+aheadValue), []byte("lost"+aheadValue)))
+	}
+	rewind := func(t *testing.T, path string) { // etcd then applies the last puts again
+		editBucket(t, path, metaBucket, func(b *bbolt.Bucket) error {
+			index := binary.BigEndian.Uint64(b.Get([]byte(indexEntry)))
+			return b.Put([]byte(indexEntry), encodeNumber(index-3))
+		})
+	}
+	type steps = []func(*writer)
+	put := func(w *writer) { w.putPlain("/key/1", "later") }
+	putOldValue := func(w *writer) { w.putPlain("/key/0", aheadValue) }
+	remove := func(w *writer) {
+		w.must(w.root.Delete(w.t.Context(), "/key/1"))
+		w.noteDeletion(func(key string) bool { return key == "/key/1" })
 	}
 	grant := func(w *writer) { w.must(w.root.Grant(w.t.Context(), leaseTTL)) }
-	put := func(w *writer) { w.putPlain("/key/1", "later") }
-	compact := func(w *writer) {
-		put(w)
-		w.must(w.root.Compact(w.t.Context(), w.now.revision, clientv3.WithCompactPhysical()))
+	compact := func(w *writer) { w.must(w.root.Compact(w.t.Context(), w.now.revision, clientv3.WithCompactPhysical())) }
+	enableAuth := func(w *writer) {
+		w.hasAuth = true
+		w.must(w.root.UserAdd(w.t.Context(), "third", "old"))
+		w.enableAuth()
 	}
-	for _, c := range []struct {
-		name       string
-		damage     func(*testing.T, string)
-		afterwards func(*writer)
-		hasBackup  bool
-		want       string
-	}{
-		{"sound", nil, put, false, "complete up to revision 32"},
-		{"sound and compacted", nil, compact, false, "partial, with 30 keys at revision 32"},
-		{"sound and compacted, with a backup", nil, compact, true, "complete up to revision 32"},
-		{"last row lost", dropRow(31), grant, false, "complete up to revision 31"},
-		{"last row lost, with a backup", dropRow(31), grant, true, "complete up to revision 31"},
-		{"last row lost, its revision used again", dropRow(31), put, false, "partial"},
-		{"last value garbled", garble, put, false, "complete up to revision 31"},
+	changePassword := func(w *writer) {
+		w.must(w.root.UserChangePassword(w.t.Context(), "third", "new"))
+		w.root = w.server.connect(w.t, "root")
+	}
+	const complete, partial = "complete", "partial"
+	for name, c := range map[string]aheadCase{
+		"sound":                    {later: steps{put}, want: complete},
+		"sound, with deletions":    {before: steps{put, remove}, later: steps{remove}, want: complete},
+		"sound, with a hole":       {later: steps{put}, hole: "/key/5", want: complete},
+		"sound, with users":        {before: steps{enableAuth}, later: steps{put}, want: complete},
+		"sound, with later users":  {before: steps{enableAuth}, later: steps{changePassword, put}, want: partial},
+		"compacted":                {later: steps{put, compact}, want: partial},
+		"compacted, with a backup": {later: steps{put, compact}, hasBackup: true, want: complete},
+		"compacted, an old value":  {later: steps{put, remove, compact, putOldValue}, want: partial},
+
+		"last row lost":                {damage: dropRow(31), later: steps{grant}, want: partial, doubtful: "/last"},
+		"last revision used again":     {damage: dropRow(31), later: steps{put}, want: partial},
+		"old row lost, and compacted":  {damage: dropRow(15), later: steps{put, compact}, hasBackup: true, want: partial, doubtful: "/key/13"},
+		"entries applied twice":        {damage: rewind, want: partial},
+		"garbled":                      {damage: garble, later: steps{put}, want: partial, doubtful: "/last"},
+		"garbled, with later users":    {damage: garble, before: steps{enableAuth}, later: append(slices.Repeat(steps{grant}, 40), changePassword, put), want: partial},
+		"garbled after a hole":         {damage: garble, later: steps{put}, hole: "/key/5", want: partial, doubtful: "/last"},
+		"garbled, a hole, and compact": {damage: garble, later: steps{put, compact}, hole: "/key/5", want: partial},
 	} {
-		writer := beginSmall(t)
-		writer.putMany(29, value)
-		backup := writer.save()
-		writer.putPlain("/last", "last"+value)
-		_, q := writer.stopWithWholeWAL()
-		walBefore := readFile(t, q.WAL[0])
-		if c.damage != nil {
-			c.damage(t, q.Database)
+		w, q := c.write(t)
+		o := w.salvage(t, name, q)
+		if !strings.HasPrefix(o.Verdict(), c.want) || !strings.Contains(fmt.Sprint(o.Doubtful), c.doubtful) {
+			t.Errorf("%s: got %s, %v, doubtful %v, want %s and %q", name, o.Verdict(), o.Problems, o.Doubtful, c.want, c.doubtful)
 		}
-		writer.restart()
-		c.afterwards(writer)
-		writer.save() // a snapshot makes etcd commit its database
-		w, q := writer.stopWithWholeWAL()
-		writeFile(t, q.WAL[0], withoutFirstEntry(walBefore))
-		w.isWALCut = true
-		if c.hasBackup {
-			q.Bases = []Base{{backup, "the backup"}}
+		hasAllWrites := o.isExact && o.Revision == w.revision && len(o.Lost) == 0
+		if c.damage == nil && !hasAllWrites {
+			t.Errorf("%s: got revision %d, the wrong keys %v and %v as lost, want all of revision %d", name, o.Revision, o.wrong, o.Lost, w.revision)
 		}
-		o := w.salvage(t, c.name, q)
-		if !strings.HasPrefix(o.Verdict(), c.want) || (c.damage == nil && !o.isExact) {
-			t.Errorf("%s: got %s, with the wrong keys %v and %v, want %s", c.name, o.Verdict(), o.wrong, o.Problems, c.want)
-		}
-		explains := strings.Contains(fmt.Sprint(o.Notes), "does not have the keys that the WAL gives for revision 31")
-		if explains != (c.damage != nil && o.Complete) {
-			t.Errorf("%s: got the notes %q", c.name, o.Notes)
+		if o.HighestRevision < 31 {
+			t.Errorf("%s: got %d as the highest revision, but the WAL leads to 31", name, o.HighestRevision)
 		}
 	}
 }

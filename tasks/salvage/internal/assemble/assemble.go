@@ -10,7 +10,7 @@
 //   - Neither a free page nor an earlier entry contradicts the base (audit_host.go).
 //   - The users and leases of that moment are known (buckets_host.go).
 //   - The WAL is unbroken from the join to the result, and the replay agrees with each surviving row (result_host.go).
-//   - A database that is ahead of the WAL has the keys that the replay gives (ahead_host.go).
+//   - A database that is ahead of the WAL is confirmed by a replay of that WAL (ahead_host.go).
 //   - Any later rows come from entries that were not replayed (proven_host.go). They count as lost.
 package assemble
 

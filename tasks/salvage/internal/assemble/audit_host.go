@@ -33,7 +33,6 @@ func newKeyMap[V any]() keyMap[V] { return keyMap[V]{maphash.MakeSeed(), map[uin
 
 func (m keyMap[V]) get(key []byte) V    { return m.values[maphash.Bytes(m.seed, key)] }
 func (m keyMap[V]) set(key []byte, v V) { m.values[maphash.Bytes(m.seed, key)] = v }
-func (m keyMap[V]) delete(key []byte)   { delete(m.values, maphash.Bytes(m.seed, key)) }
 
 // version is the last row of a key.
 type version struct {

@@ -148,7 +148,7 @@ func (j *job) findHighest(r *result) int64 {
 			}
 		}
 	}
-	return max(r.revision, revision+missed, j.file.Highest, j.file.Compacted)
+	return max(r.revision, revision+missed, j.file.Highest, j.file.Compacted, j.highestReplayed)
 }
 
 // findCommitted returns a revision up to which all entries are known to be committed. A single member commits all that
@@ -189,6 +189,7 @@ func (j *job) listProblems(r *result) (problems []string) {
 		add(len(r.remains.listLost(b.revision)) > 0, "the database has lost pages whose rows the WAL cannot replace")
 		add(len(problems) == 0, "no intact part of the database could be matched with an entry of the WAL")
 	}
+	add(r.unconfirmed != "", "%s is ahead of the WAL, but %s", b.title, r.unconfirmed)
 	add(len(r.differing) > 0, "the replay and the surviving rows differ for %s", prose.Count(len(r.differing), "key"))
 	add(!r.hasUsers && b.span.HasUsers(), "the users and roles are lost, so authentication is off in the snapshot, and writes that etcd had denied may have been applied")
 	add(r.leases.isUncertain, "the list of leases is lost, so it is not known whether some puts had succeeded")

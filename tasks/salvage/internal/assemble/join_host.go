@@ -68,7 +68,9 @@ func (j *job) isConfirmed(a, last anchor, span *entries.Span) bool {
 	case span != j.wal.Spans[0]:
 		return a.index < last.index
 	}
-	return a.followers > 0 || a.index <= j.findApplied()
+	// A lost entry may have repeated the put, after a lost compaction has removed the rows of the later entries.
+	mayBeLaterPut := j.hasEntriesAfter(span) && span.Count(entries.Keys, a.index, span.Last()) > 0
+	return a.followers > 0 || (a.index <= j.findApplied() && !mayBeLaterPut)
 }
 
 // isOutdated reports whether the member's database is intact, but ends before a span begins.

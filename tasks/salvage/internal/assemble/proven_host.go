@@ -15,12 +15,12 @@ import (
 // holes, that is the end of the last span that continues such a base.
 func (j *job) replayProven(ctx context.Context) (*result, error) {
 	for _, span := range slices.Backward(j.listSpans()) {
-		r, err := j.replaySpan(ctx, span)
-		if err != nil {
-			return nil, err
+		if b := j.findDatabaseAhead(span); b != nil {
+			return j.takeDatabaseAhead(ctx, b)
 		}
-		if r != nil {
-			return j.preferDatabaseAhead(ctx, r)
+		r, err := j.replaySpan(ctx, span)
+		if r != nil || err != nil {
+			return r, err
 		}
 	}
 	return nil, ctx.Err()
@@ -67,7 +67,9 @@ func (j *job) replaySpan(ctx context.Context, span *entries.Span) (*result, erro
 			return r, nil
 		default:
 			j.reject(b, "its replay does not give the rows that have survived")
-			j.isContradicted = j.isContradicted || b.kind == FromDatabase
+			if b.kind == FromDatabase {
+				j.isContradicted, j.highestReplayed = true, max(j.highestReplayed, r.revision)
+			}
 		}
 		r.close()
 		if b.kind == FromDatabase {

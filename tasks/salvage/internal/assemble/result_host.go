@@ -27,6 +27,8 @@ type result struct {
 	compared  int   // surviving rows that the replay has produced too
 	confirmed int64 // the last revision of these rows, or of the base
 	differing doubts
+	// unconfirmed says why a database that is ahead of the WAL is not proven, apart from differing keys; usually "".
+	unconfirmed string
 }
 
 func (r *result) open(path string) error {

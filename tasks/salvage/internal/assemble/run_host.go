@@ -36,6 +36,9 @@ type job struct {
 	mapped    [][]byte
 	// isContradicted says that the WAL shows the database's old rows to be wrong. Another join would only hide that.
 	isContradicted bool
+	// highestReplayed is the revision of a replay that did not become the result, although its base is of the member's
+	// history. The member may have reached that revision before it lost rows, and used their revisions again.
+	highestReplayed int64
 }
 
 // rejection says why a base other than the member's database was passed over.

@@ -120,10 +120,27 @@ func TestTraps(t *testing.T) {
 	}
 }
 
-func editKeys(t *testing.T, path string, edit func(*bbolt.Bucket) error) {
+// An etcd that has lost its last rows gives their revisions to other writes. Clients have seen the earlier ones.
+func TestHighestAfterReusedRevisions(t *testing.T) {
+	writer := beginSmall(t)
+	writer.putMany(30, strings.Repeat("v", 700))
+	_, q := writer.stopWithWholeWAL()
+	for revision := int64(27); revision <= 31; revision++ {
+		dropRow(revision)(t, q.Database)
+	}
+	writer.restart()
+	writer.putPlain("/later", "has revision 27")
+	_, q = writer.stop()
+	report, err := Run(t.Context(), "", q)
+	if err != nil || report.Complete || report.HighestRevision < 31 {
+		t.Errorf("got %s with the highest revision %d, %v, want a partial result with at least 31", report.Verdict(), report.HighestRevision, err)
+	}
+}
+
+func editBucket(t *testing.T, path, name string, edit func(*bbolt.Bucket) error) {
 	db, err := bbolt.Open(path, 0o600, nil)
 	must(t, err)
-	must(t, db.Update(func(tx *bbolt.Tx) error { return edit(tx.Bucket([]byte(keyBucket))) }))
+	must(t, db.Update(func(tx *bbolt.Tx) error { return edit(tx.Bucket([]byte(name))) }))
 	must(t, db.Close())
 }
 
@@ -131,14 +148,14 @@ func editKeys(t *testing.T, path string, edit func(*bbolt.Bucket) error) {
 func dropRow(revision int64) func(*testing.T, string) {
 	return func(t *testing.T, path string) {
 		name := etcddb.AppendRowName(nil, revision, 0)
-		editKeys(t, path, func(b *bbolt.Bucket) error { return b.Delete(name) })
+		editBucket(t, path, keyBucket, func(b *bbolt.Bucket) error { return b.Delete(name) })
 		writeFile(t, path, bytes.ReplaceAll(readFile(t, path), name, make([]byte, len(name))))
 	}
 }
 
 func replaceTop(t *testing.T, path string) {
 	var top uint64
-	editKeys(t, path, func(b *bbolt.Bucket) error {
+	editBucket(t, path, keyBucket, func(b *bbolt.Bucket) error {
 		top = uint64(b.Root())
 		return nil
 	})
