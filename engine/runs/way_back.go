@@ -24,7 +24,7 @@ import (
 //
 //   - While it only reads, it may refuse or find nothing to do. A resume then goes forward.
 //   - If its first phase with changes has a rescue, it may still refuse there. Once that rescue is complete,
-//     a resume goes forward too.
+//     a resume goes forward too. If somebody starts the old cluster during that phase, the way back begins again.
 //   - From any other phase with changes on, both resume and abort finish the way back.
 //   - When it is done, the run can only be closed.
 
@@ -39,6 +39,9 @@ type wayBackWalk struct {
 
 // resumeWayBack is called before the phase that has the way back. It returns nil if the run may go forward.
 func (w *runWalk) resumeWayBack(ctx context.Context, s *engine.Scope) error {
+	if err := w.forgetOutdatedWayBack(); err != nil {
+		return err
+	}
 	past := w.past.WayBack
 	t, _ := evaluate.FindWayBack(w.program)
 	switch {
@@ -61,6 +64,16 @@ func (w *runWalk) resumeWayBack(ctx context.Context, s *engine.Scope) error {
 	return err
 }
 
+func (w *runWalk) forgetOutdatedWayBack() error {
+	w.mu.Lock()
+	isOutdated := w.past.IsWayBackOutdated(&w.world.Cluster)
+	w.mu.Unlock()
+	if !isOutdated {
+		return nil
+	}
+	return w.recordWayBack(history.WayBackLine{Task: w.past.WayBack.Task, State: history.WayBackUnused})
+}
+
 // refuseAfterWayBack is the error of a resume after the way back.
 func refuseAfterWayBack(run string) error {
 	return outcome.Errorf(ErrDrift, "run %s has failed and was rolled back, so it cannot be resumed. Close it with %s, fix the cause, and start a new run",
@@ -71,13 +84,11 @@ func refuseAfterWayBack(run string) error {
 func (w *runWalk) refuseOldCluster() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	live, serves := history.SeenMembers(&w.world.Cluster)
-	isBack := w.past.Replaced && serves && live.Cluster == w.past.Began
-	if !isBack || w.aborting {
+	if !w.past.ServesOldCluster(&w.world.Cluster) || w.aborting {
 		return nil
 	}
 	return outcome.Errorf(ErrDrift, "the old cluster %s serves again, so this run cannot be resumed. Close it with %s, and start a new run",
-		live.Cluster, advice.Inline("abort", w.env.Identity.ID))
+		w.past.Began, advice.Inline("abort", w.env.Identity.ID))
 }
 
 // mayGoBack reports whether the way back is tried after a phase has ended with err. It is not tried after

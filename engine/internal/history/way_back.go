@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // WayBackLine records how far a run has taken its way back. See runs/way_back.go.
@@ -46,6 +47,7 @@ func (f *State) AddWayBack(l WayBackLine) {
 	}
 	tasks := []string{l.Task}
 	DeleteTasks(f.Done, tasks)
+	DeleteTasks(f.Open, tasks)
 	DeleteTasks(f.Loops, tasks)
 	DeleteTasks(f.traces, tasks)
 	DeleteTasks(f.Phases, tasks)
@@ -53,6 +55,18 @@ func (f *State) AddWayBack(l WayBackLine) {
 	DeleteTasks(f.earlier, tasks)
 	DeleteTasks(f.Answers, tasks)
 	f.Order = slices.DeleteFunc(f.Order, func(address string) bool { return evaluate.BelongsTo(address, tasks) })
+}
+
+// ServesOldCluster reports whether c is the cluster that the run has replaced, and has a quorum again.
+func (f *State) ServesOldCluster(c *world.Cluster) bool {
+	live, serves := SeenMembers(c)
+	return f.Replaced && serves && live.Cluster == f.Began
+}
+
+// IsWayBackOutdated reports whether somebody has started the old cluster, while the way back may still refuse. The way
+// back then has to begin again, because its checks know nothing of what that cluster has done since.
+func (f *State) IsWayBackOutdated(c *world.Cluster) bool {
+	return f.WayBack.State == WayBackBegun && f.ServesOldCluster(c)
 }
 
 // HasEntered reports whether the run has begun the phase with this key.

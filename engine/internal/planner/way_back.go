@@ -33,6 +33,9 @@ func (w *planWalk) planPhaseOrWayBack(ctx context.Context, i int, s *engine.Scop
 		return err
 	}
 	past := w.resumed.past
+	if past.IsWayBackOutdated(&w.world.Cluster) {
+		past.AddWayBack(history.WayBackLine{Task: past.WayBack.Task, State: history.WayBackUnused})
+	}
 	switch {
 	case past.WayBack.State == history.WayBackDone:
 		return errClosed
