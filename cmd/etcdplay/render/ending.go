@@ -164,7 +164,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 	if len(f.Owing) > 0 {
 		next := "resume retries them first"
 		if ev.Status == runs.OK { // an abort
-			next = "you must do their work manually, because the run is closed"
+			next = "the run is closed, so do their work manually unless their errors advise otherwise"
 		}
 		fmt.Fprintf(&b, "\n  The cleanup is incomplete: these tasks failed, and %s: %s.\n", next, strings.Join(f.Owing, ", "))
 	}
