@@ -108,7 +108,7 @@ phase "stop" {
 
   task "assert" "still_may_go_back" {
     condition     = length(local.final_refusal) == 0
-    error_message = "The old cluster was not brought back: ${join("; ", local.final_refusal)}. ${local.ways_on}"
+    error_message = "The old cluster was not brought back: ${join("; ", local.final_refusal)}. ${task.final.instead == "" ? local.ways_on : task.final.instead}"
   }
 
   # No data was changed, so the members are left as they were found.

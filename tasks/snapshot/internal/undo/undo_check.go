@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
@@ -103,14 +102,9 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 		}
 	}
 	old := hosts.surveyOldCluster(ctx, l)
-	if superseded := hosts.listSuperseded(&old, r.OldRevision); len(superseded) > 0 {
-		r.Replaced = !hosts.isOnlyOldClusterLeft(&old)
-		r.Problems = []string{"the old cluster runs again, without its earlier member on " + prose.List(superseded)}
-		r.Instead = "If the restore is still open, close it with " + advice.Inline("abort", a.Run) + ". Then run " + advice.Inline("repair") + "."
-		r.Writes = slices.DeleteFunc(slices.Clone(hosts), restoredHost.hasRejoined).listWrites()
+	if isSuperseded := hosts.judgeOldCluster(&old, a.Run, &r); isSuperseded {
 		return r, nil
 	}
-	r.Problems = append(r.Problems, hosts.listUnproven(&old)...)
 	if l.RunID == a.Run { // the restored cluster is not complete, so its members say nothing about later jobs
 		return r, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -59,9 +60,6 @@ func (h restoredHost) hasRejoined() bool {
 	return h.isSetAside() && h.hasOldClusterData() && h.member != h.oldMember
 }
 
-// wasListed reports whether the restore has set aside a member that the old cluster is known to have had.
-func (h restoredHost) wasListed() bool { return h.isSetAside() && h.point.Serving }
-
 // runsOldCluster reports whether etcd runs here on data of the old cluster.
 func (h restoredHost) runsOldCluster() bool {
 	isUntouched := h.unread == "" && !h.data.isSwapped() && !h.wal.isSwapped()
@@ -77,6 +75,22 @@ func (all restoredHosts) surveyOldCluster(ctx context.Context, l engine.Look) wo
 	return survey.Cluster(ctx, l, remains.EndpointsWithout(l.Cluster, lists.Without(l.Cluster.Members, running...)))
 }
 
+// judgeOldCluster adds to r what the old cluster, if it runs again, means for the way back. It reports whether that
+// cluster has gone on without a swapped member, which makes all other findings irrelevant.
+func (all restoredHosts) judgeOldCluster(old *world.Cluster, run string, r *undoCheckResults) (isSuperseded bool) {
+	superseded := all.listSuperseded(old, r.OldRevision)
+	if len(superseded) == 0 {
+		r.Problems = append(r.Problems, all.listUnproven(old)...)
+		return false
+	}
+	r.Replaced = !all.isOnlyOldClusterLeft(old)
+	r.Problems = []string{"the old cluster runs again, without its earlier member on " + prose.List(superseded)}
+	r.Instead = "If the restore is still open, close it with " + advice.Inline("abort", run) + " on the machine that has started it. " +
+		"Then run " + advice.Inline("repair") + "."
+	r.Writes = slices.DeleteFunc(slices.Clone(all), restoredHost.hasRejoined).listWrites()
+	return true
+}
+
 // listSuperseded returns the swapped hosts whose earlier members the old cluster has removed. A cluster with the old ID
 // that has not reached oldRevision has started on empty directories, and does not count.
 func (all restoredHosts) listSuperseded(old *world.Cluster, oldRevision int64) []string {
@@ -85,7 +99,7 @@ func (all restoredHosts) listSuperseded(old *world.Cluster, oldRevision int64) [
 		return nil
 	}
 	return all.names(func(h restoredHost) bool {
-		isRemoved := h.wasListed() && h.oldMember != "" && old.Member(h.oldMember) == nil
+		isRemoved := h.oldMember != "" && old.Member(h.oldMember) == nil
 		return old.ID == h.point.ClusterID && (isRemoved || h.hasRejoined())
 	})
 }
@@ -93,12 +107,12 @@ func (all restoredHosts) listSuperseded(old *world.Cluster, oldRevision int64) [
 // listUnproven returns an obstacle if the old cluster runs again, and is not known to have kept the members that were
 // set aside. An empty result of listSuperseded does not prove that.
 func (all restoredHosts) listUnproven(old *world.Cluster) []string {
-	running, listed := all.names(restoredHost.runsOldCluster), all.names(restoredHost.wasListed)
-	if len(running) == 0 || len(listed) == 0 {
+	running, swapped := all.names(restoredHost.runsOldCluster), all.names(restoredHost.isSetAside)
+	if len(running) == 0 || len(swapped) == 0 {
 		return nil
 	}
 	unheard := all.names(func(h restoredHost) bool { return h.runsOldCluster() && !h.hasAnsweredIn(old) })
-	nameless := all.names(func(h restoredHost) bool { return h.wasListed() && h.oldMember == "" })
+	nameless := all.names(func(h restoredHost) bool { return h.isSetAside() && h.oldMember == "" })
 	var why string
 	switch {
 	case len(unheard) > 0 && old.Why != "":
@@ -110,8 +124,9 @@ func (all restoredHosts) listUnproven(old *world.Cluster) []string {
 	default:
 		return nil
 	}
-	return []string{fmt.Sprintf("etcd runs on the old data again, and it is not known whether that cluster has removed its member on %s (%s); "+
-		"to roll back nevertheless, first stop etcd on %s", prose.List(listed), why, prose.List(running))}
+	return []string{fmt.Sprintf("etcd runs on the old data again, and it is not known whether that cluster has removed its member on %s (%s). "+
+		"If it has, do not roll back, but run %s. If nobody has changed its members, stop etcd on %s, and try again",
+		prose.List(swapped), why, advice.Inline("repair"), prose.List(running))}
 }
 
 // hasAnsweredIn reports whether the survey of the old cluster has an answer from this host.

@@ -27,6 +27,7 @@ func TestSuperseded(t *testing.T) {
 		s.a.point.Serving, s.a.Running = false, true
 		s.a.marker.Run, s.a.owner, s.a.member = "", "old", "4"
 	}
+	wasDown := func(s state) { s.a.point.Serving = false }
 	loseWAL := func(s state) { s.a.oldMember = "" }
 	timeOut := func(s state) { *s.old = world.Cluster{Why: "no answer in time"} }
 	silenceC := func(s state) { s.old.Members[1] = world.Member{ID: "3", Host: "c", Health: world.Unhealthy} }
@@ -36,22 +37,25 @@ func TestSuperseded(t *testing.T) {
 		changes changes
 		want    string
 	}{
-		"removed":                    {nil, closes},
-		"removed, half swapped":      {changes{swapOnlyWAL}, closes},
-		"down before, and replaced":  {changes{rejoin}, closes},
-		"replaced, old WAL lost":     {changes{rejoin, loseWAL}, closes},
-		"the restored member runs":   {changes{func(s state) { s.a.Running, s.a.owner = true, "new" }}, refuses},
-		"another member is down":     {changes{silenceC}, refuses},
-		"still listed":               {changes{keep}, rollsBack},
-		"started empty":              {changes{func(s state) { s.old.Members[0].Revision, s.old.Members[1].Revision = 1, 1 }}, rollsBack},
-		"removed before the restore": {changes{func(s state) { s.a.point.Serving = false }}, rollsBack},
-		"old WAL lost":               {changes{loseWAL}, refuses},
-		"no answer":                  {changes{timeOut}, refuses},
-		"no answer, no owner":        {changes{timeOut, func(s state) { s.b.owner, s.c.owner = "", "" }}, refuses},
-		"listed by only one":         {changes{keep, silenceC}, refuses},
-		"another cluster answers":    {changes{func(s state) { s.old.ID = "new" }}, refuses},
-		"the old members are down":   {changes{timeOut, loseWAL, func(s state) { s.b.Running, s.c.Failing = false, true }}, rollsBack},
-		"nothing was set aside":      {changes{timeOut, loseWAL, func(s state) { s.a.data = swappedDir{live: true} }}, rollsBack},
+		"removed":                   {nil, closes},
+		"removed, half swapped":     {changes{swapOnlyWAL}, closes},
+		"down before, and replaced": {changes{rejoin}, closes},
+		"replaced, old WAL lost":    {changes{rejoin, loseWAL}, closes},
+		"the restored member runs":  {changes{func(s state) { s.a.Running, s.a.owner = true, "new" }}, refuses},
+		"another member is down":    {changes{silenceC}, refuses},
+		"still listed":              {changes{keep}, rollsBack},
+		"started empty":             {changes{func(s state) { s.old.Members[0].Revision, s.old.Members[1].Revision = 1, 1 }}, rollsBack},
+		"down before, and removed":  {changes{wasDown}, closes},
+		"down before, no answer":    {changes{wasDown, timeOut}, refuses},
+		"a host does not answer":    {changes{func(s state) { s.c.Looked = false }}, refuses},
+		"restored with the old ID":  {changes{keep, func(s state) { s.a.Running, s.a.owner = true, "old" }}, rollsBack},
+		"old WAL lost":              {changes{loseWAL}, refuses},
+		"no answer":                 {changes{timeOut}, refuses},
+		"no answer, no owner":       {changes{timeOut, func(s state) { s.b.owner, s.c.owner = "", "" }}, refuses},
+		"listed by only one":        {changes{keep, silenceC}, refuses},
+		"another cluster answers":   {changes{func(s state) { s.old.ID = "new" }}, refuses},
+		"the old members are down":  {changes{timeOut, loseWAL, func(s state) { s.b.Running, s.c.Failing = false, true }}, rollsBack},
+		"nothing was set aside":     {changes{timeOut, loseWAL, func(s state) { s.a.data = swappedDir{live: true} }}, rollsBack},
 	} {
 		hosts := restoredHosts{newRestoredHost("a")}
 		old := world.Cluster{Known: true, ID: "old"}
@@ -65,12 +69,13 @@ func TestSuperseded(t *testing.T) {
 		for _, change := range c.changes {
 			change(state{&hosts[0], &hosts[1], &hosts[2], &old})
 		}
-		isSuperseded := len(hosts.listSuperseded(&old, 10)) > 0
+		r := undoCheckResults{Replaced: true, OldRevision: 10}
+		hosts.judgeOldCluster(&old, "r1", &r)
 		got := rollsBack
 		switch {
-		case isSuperseded && hosts.isOnlyOldClusterLeft(&old):
+		case !r.Replaced:
 			got = closes
-		case isSuperseded, len(hosts.listUnproven(&old)) > 0:
+		case len(r.Problems) > 0:
 			got = refuses
 		}
 		if got != c.want {
