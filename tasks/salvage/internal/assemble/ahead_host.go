@@ -9,6 +9,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
 )
@@ -34,8 +35,8 @@ func (j *job) findDatabaseAhead(span *entries.Span) *base {
 
 // takeDatabaseAhead returns such a base as the result.
 func (j *job) takeDatabaseAhead(ctx context.Context, b *base) (*result, error) {
-	unconfirmed, differing, err := j.compareWithReplay(ctx, b)
-	if err != nil {
+	unconfirmed, differing := j.compareWithReplay(ctx, b)
+	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	r, err := j.replay(ctx, b)
@@ -48,28 +49,57 @@ func (j *job) takeDatabaseAhead(ctx context.Context, b *base) (*result, error) {
 
 // compareWithReplay replays the last writes of the WAL that a database has applied. It returns the keys that differ, or
 // another reason why the replay does not confirm the database.
-func (j *job) compareWithReplay(ctx context.Context, b *base) (unconfirmed string, differing doubts, err error) {
-	span := j.findLastWrites(b.index)
-	if span == nil {
-		return "", nil, nil
+func (j *job) compareWithReplay(ctx context.Context, b *base) (unconfirmed string, differing doubts) {
+	spans := lists.Filter(j.wal.Spans, func(s *entries.Span) bool { return s.First <= b.index && s.Count(entries.Writes, 0, s.Last()) > 0 })
+	if len(spans) == 0 {
+		return "", nil
 	}
-	witness, err := j.replaySpan(ctx, span)
+	witness, err := j.replayLastOf(ctx, spans)
+	if err != nil {
+		return "the replay that should confirm it has failed: " + err.Error(), nil
+	}
 	if witness == nil {
-		return "no replay of the WAL confirms its rows", nil, err
+		return "no replay of the WAL confirms its rows", nil
 	}
 	defer witness.close()
 	j.highestReplayed = max(j.highestReplayed, witness.revision)
-	return witness.explainLaterRows(b), witness.listDiffering(b), nil
+	unconfirmed = witness.explainLaterRows(b)
+	if !hasRowsOfLaterSpans(b, witness, spans) {
+		unconfirmed = fmt.Sprintf("it has no row for a request that the WAL has after its hole at index %d", witness.base.span.Last()+1)
+	}
+	return unconfirmed, witness.listDiffering(b)
 }
 
-// findLastWrites returns the last span that begins before an index and has writes; nil if there is none.
-func (j *job) findLastWrites(index uint64) *entries.Span {
-	for _, s := range slices.Backward(j.wal.Spans) {
-		if s.First <= index && s.Count(entries.Writes, 0, s.Last()) > 0 {
-			return s
+// replayLastOf returns the replay of the last of these spans that continues a base; nil if none does, or if the
+// database contradicts a replay.
+func (j *job) replayLastOf(ctx context.Context, spans []*entries.Span) (*result, error) {
+	for _, span := range slices.Backward(j.listSpans()) {
+		if !slices.Contains(spans, span) {
+			continue
+		}
+		r, err := j.replaySpan(ctx, span)
+		if r != nil || err != nil || j.isContradicted {
+			return r, err
 		}
 	}
-	return nil
+	return nil, nil
+}
+
+// hasRowsOfLaterSpans reports whether a base has a row for each write of the spans after a replay, in their order.
+// These spans are too short for a replay of their own.
+func hasRowsOfLaterSpans(b *base, r *result, spans []*entries.Span) bool {
+	var writes []entries.Request
+	for _, s := range spans {
+		for _, e := range s.Select(entries.Writes, r.base.span.Last(), b.index) {
+			writes = append(writes, e.Decode())
+		}
+	}
+	for row := range b.rows {
+		if len(writes) > 0 && row.Revision > r.revision && writes[0].MayWrite(row.Key, row.Value, row.Deleted) {
+			writes = writes[1:]
+		}
+	}
+	return len(writes) == 0
 }
 
 // explainLaterRows returns why the entries that the WAL has lost cannot lead from the replay to a later base; "" if they can.

@@ -99,14 +99,16 @@ func TestDatabaseAhead(t *testing.T) {
 	}
 	const complete, partial = "complete", "partial"
 	for name, c := range map[string]aheadCase{
-		"sound":                    {later: steps{put}, want: complete},
-		"sound, with deletions":    {before: steps{put, remove}, later: steps{remove}, want: complete},
-		"sound, with a hole":       {later: steps{put}, hole: "/key/5", want: complete},
-		"sound, with users":        {before: steps{enableAuth}, later: steps{put}, want: complete},
-		"sound, with later users":  {before: steps{enableAuth}, later: steps{changePassword, put}, want: partial},
-		"compacted":                {later: steps{put, compact}, want: partial},
-		"compacted, with a backup": {later: steps{put, compact}, hasBackup: true, want: complete},
-		"compacted, an old value":  {later: steps{put, remove, compact, putOldValue}, want: partial},
+		"sound":                     {later: steps{put}, want: complete},
+		"sound, with deletions":     {before: steps{put, remove}, later: steps{remove}, want: complete},
+		"sound, with a hole":        {later: steps{put}, hole: "/key/5", want: complete},
+		"sound, with a late hole":   {later: steps{put}, hole: "/key/28", want: complete},
+		"garbled after a late hole": {damage: garble, later: steps{put}, hole: "/key/28", want: partial},
+		"sound, with users":         {before: steps{enableAuth}, later: steps{put}, want: complete},
+		"sound, with later users":   {before: steps{enableAuth}, later: steps{changePassword, put}, want: partial},
+		"compacted":                 {later: steps{put, compact}, want: partial},
+		"compacted, with a backup":  {later: steps{put, compact}, hasBackup: true, want: complete},
+		"compacted, an old value":   {later: steps{put, remove, compact, putOldValue}, want: partial},
 
 		"last row lost":                {damage: dropRow(31), later: steps{grant}, want: partial, doubtful: "/last"},
 		"last revision used again":     {damage: dropRow(31), later: steps{put}, want: partial},
@@ -129,6 +131,20 @@ func TestDatabaseAhead(t *testing.T) {
 		if o.HighestRevision < 31 {
 			t.Errorf("%s: got %d as the highest revision, but the WAL leads to 31", name, o.HighestRevision)
 		}
+	}
+}
+
+func TestDatabaseAheadSurvivesFailedReplay(t *testing.T) {
+	w, q := aheadCase{later: []func(*writer){func(w *writer) { w.putPlain("/later", "1") }}}.write(t)
+	j := &job{Request: q}
+	defer j.unmap()
+	must(t, j.open(t.Context()))
+	j.etcd.binary = filepath.Join(q.Scratch, "gone")
+	r, err := j.findResult(t.Context())
+	must(t, err)
+	defer r.close()
+	if problems := fmt.Sprint(j.listProblems(r)); r.revision != w.revision || !strings.Contains(problems, "has failed") {
+		t.Errorf("got revision %d and %s, want a partial result at revision %d", r.revision, problems, w.revision)
 	}
 }
 
