@@ -78,7 +78,11 @@ func (c *team) killAfter(task string) (run string) {
 	if !isCounted {
 		count = "1"
 	}
-	return c.kill(`ETCDPLAY_KILL_MATCH=^P4 .*task\.`+name+`(\[[^\]]*\])?$`, "ETCDPLAY_KILL_AT="+count)
+	point := "P4"
+	if name == "up" { // it only waits, and reaches no earlier point if all members are ready before it begins
+		point = "P7"
+	}
+	return c.kill(`ETCDPLAY_KILL_MATCH=^`+point+` .*task\.`+name+`(\[[^\]]*\])?$`, "ETCDPLAY_KILL_AT="+count)
 }
 
 // kill runs the job with variables that name a kill point, and returns the ID of the run.
