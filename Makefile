@@ -26,7 +26,7 @@ dist: ## archives, .deb and .rpm for amd64 and arm64, an archive for macOS, with
 	$(GO) run ./cmd/dist -version $(VERSION) -nfpm $(CACHE)/nfpm/nfpm
 
 demo: ## replace a failed member of a genuine cluster, on this machine
-	@echo "Building bin/etcdplay. The first build compiles etcd too, and takes about five minutes on two cores."
+	@echo "Building bin/etcdplay. The first build compiles etcd too, and takes up to five minutes on two cores."
 	@$(GO) build -ldflags '-s -w' -o bin/etcdplay ./cmd/etcdplay
 	bin/etcdplay demo
 
