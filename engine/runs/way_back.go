@@ -71,7 +71,8 @@ func (w *runWalk) forgetOutdatedWayBack() error {
 	if !isOutdated {
 		return nil
 	}
-	return w.recordWayBack(history.WayBackLine{Task: w.past.WayBack.Task, State: history.WayBackUnused})
+	past := w.past.WayBack
+	return w.recordWayBack(history.WayBackLine{Task: past.Task, State: history.WayBackUnused, FailedAbort: past.FailedAbort})
 }
 
 // refuseAfterWayBack is the error of a resume after the way back.
