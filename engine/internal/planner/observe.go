@@ -97,16 +97,24 @@ func (w *planWalk) observeWithin(ctx context.Context, t *engine.Task, e *Entry, 
 	return state, err
 }
 
-// reportIfSlow shows what a Precheck says. Most say nothing, and then no read is reported.
-func (w *planWalk) reportIfSlow(e *Entry, l *engine.Look) (end func()) {
-	var reported engine.Look
-	var begin sync.Once
+// reportIfSlow shows what a Precheck, a Loses or a Prepare reports. Most report nothing, and then no read is reported.
+func (m *planner) reportIfSlow(e Entry, l *engine.Look) (end func()) {
+	reported := *l
+	var once sync.Once
 	endReport := func() {}
+	begin := func() { endReport = m.env.Report(e, &reported) }
 	l.Say = func(format string, args ...any) {
-		begin.Do(func() { endReport = w.env.Report(*e, &reported) })
+		once.Do(begin)
 		reported.Say(format, args...)
 	}
-	return func() { endReport() }
+	l.Progress = func(done, total int64) {
+		once.Do(begin)
+		reported.Progress(done, total)
+	}
+	return func() {
+		once.Do(func() {}) // a goroutine that reports after the end begins nothing
+		endReport()
+	}
 }
 
 // observeTogether reads the states for the rounds of a loop over hosts, as many at once as the run

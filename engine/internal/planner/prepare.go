@@ -33,10 +33,14 @@ func (m *planner) prepareReads(ctx context.Context, p *engine.Program) (stop fun
 		}
 		plain, _ := args.UnmarkDeep()
 		preparing.Go(func() {
-			defer evaluate.OnPanic(t, "task."+t.Name, func(d engine.Diagnostic) { panics[i] = engine.Diagnostics{d} })
-			if m.env.Containment.WhyLeftOut(p, t.Type, "", args) == "" {
-				t.Type.Prepare(ctx, m.env.NewLook(p, nil), plain)
+			address := "task." + t.Name
+			defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { panics[i] = engine.Diagnostics{d} })
+			if m.env.Containment.WhyLeftOut(p, t.Type, "", args) != "" {
+				return
 			}
+			look := m.env.NewLook(p, nil)
+			defer m.reportIfSlow(Entry{Kind: TaskEntry, Address: address, Name: address, Type: t.Type.Name, Effect: t.Type.Effect}, &look)()
+			t.Type.Prepare(ctx, look, plain)
 		})
 	}
 	return func() {

@@ -328,7 +328,7 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 	look := w.newLook(host)
 	look.Resumes = w.resumed != nil
 	look.Warn = func(summary, detail string) { w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}}) }
-	defer w.reportIfSlow(e, &look)()
+	defer w.reportIfSlow(*e, &look)()
 	err := t.Type.Precheck(ctx, look, args, w.world)
 	var refusal *world.Refusal
 	switch {
