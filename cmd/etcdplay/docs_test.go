@@ -183,7 +183,7 @@ func (r *newUser) execute(binary string, args ...string) (string, error) {
 
 func (r *newUser) command(binary string, args ...string) *exec.Cmd {
 	command := exec.Command(binary, args...)
-	command.Env, command.Dir = []string{"HOME=" + r.home, "PATH=" + os.Getenv("PATH"), "USER=reader"}, r.home
+	command.Env, command.Dir = []string{"HOME=" + r.home, "PATH=" + os.Getenv("PATH"), "USER=reader", "ETCDPLAY_PROGRESS=off"}, r.home
 	return command
 }
 

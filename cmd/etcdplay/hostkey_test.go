@@ -156,7 +156,7 @@ func (s *sshd) etcdplay(code int, args ...string) string {
 func (s *sshd) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, os.Args[0], args...)
 	cmd.Args[0], cmd.Dir = "etcdplay", s.dir
-	cmd.Env = []string{"HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "PATH=" + os.Getenv("PATH"), "TMPDIR=" + s.dir}
+	cmd.Env = []string{"HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "PATH=" + os.Getenv("PATH"), "TMPDIR=" + s.dir, "ETCDPLAY_PROGRESS=off"}
 	return cmd
 }
 

@@ -42,6 +42,8 @@ func Program(t testing.TB, tags ...string) string {
 		if built.dir, built.err = os.MkdirTemp("", "etcdplay-program"); built.err == nil {
 			built.err = errors.Join(build(filepath.Join(built.dir, "etcdplay"), tags), os.Setenv("PATH", built.dir+string(filepath.ListSeparator)+os.Getenv("PATH")))
 		}
+		// What the program prints must not depend on the speed of the machine.
+		built.err = errors.Join(built.err, os.Setenv("ETCDPLAY_PROGRESS", "off"))
 	})
 	if built.err != nil {
 		t.Fatal(built.err)

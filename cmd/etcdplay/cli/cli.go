@@ -10,6 +10,8 @@ import (
 	"io"
 	"os"
 
+	"github.com/spf13/cobra"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/server"
 	"github.com/etcdplay/etcdplay/engine"
@@ -40,7 +42,15 @@ func run(o Options, args []string, stdin io.Reader, stdout, stderr io.Writer, en
 	root.SetIn(stdin)
 	root.SetOut(console.Writer(ui.Screen.Print))
 	root.SetErr(console.Writer(ui.Screen.Tell))
-	return ui.ReportError(root.Execute())
+	return ui.ReportError(execute(ui, root, args))
+}
+
+// execute runs the command. The hidden commands are servers, and processes that another etcdplay starts and reads.
+func execute(ui *console.Console, root *cobra.Command, args []string) error {
+	if cmd, _, err := root.Find(args); err == nil && !cmd.Hidden {
+		defer ui.FillSilences(cmd.CommandPath())()
+	}
+	return root.Execute()
 }
 
 // normalizeFlags turns -check and -diff, as gofmt and terraform write them, into

@@ -28,22 +28,39 @@ type live struct {
 func (l *live) takeProgress(ev runs.Event, s *Screen) {
 	l.waiting = cmp.Or(ev.Message, l.waiting)
 	hasBytes := ev.Total > 0 || ev.Done > 0
+	isComplete := l.total > 0 && l.done >= l.total
+	if isComplete && ev.Message != "" { // the figures are of the work before
+		l.done, l.total = 0, 0
+	}
 	if hasBytes && ev.Message == "" { // else the message describes them
 		if ev.Total != l.total || ev.Done < l.done { // another file
 			l.first, l.bar = ev, nil
 		}
 		l.done, l.total = ev.Done, ev.Total
 	}
-	pause := min(max(ev.Time.Sub(l.since)/10, plainEvery), time.Minute) // so that an hour does not fill a log
-	if !s.Live && ev.Time.Sub(l.told) >= pause {
+	pause := min(max(ev.Time.Sub(l.since)/10, plainEvery), time.Minute)
+	if !s.Live && ev.Time.Sub(l.told) >= pause && !s.hasJustBrokenSilence() {
 		l.told = ev.Time
-		s.Tell(beneath + l.describe(ev.Time) + l.describeRest(ev.Time) + "\n")
+		s.Tell(l.plainLine(ev.Time, 0) + "\n")
 	}
 }
 
-// drawLive shows the phase that is being folded, and the task that has run longest.
+// chooseShown returns the task that has run longest among those that report progress, or else among all; nil
+// if there is none.
+func chooseShown(tasks []*live) *live {
+	if len(tasks) == 0 {
+		return nil
+	}
+	reporting := slices.IndexFunc(tasks, func(l *live) bool { return l.waiting != "" || l.done > 0 || l.total > 0 })
+	return tasks[max(reporting, 0)]
+}
+
+// drawLive shows the phase that is being folded, and a task that runs.
 func (r *Reporter) drawLive(now time.Time) {
 	if !r.Screen.Live {
+		if task := chooseShown(r.running); task != nil {
+			r.Screen.noteTask(task.plainLine(now, len(r.running)-1))
+		}
 		return
 	}
 	lines := r.folding.lines
@@ -59,8 +76,9 @@ func (r *Reporter) drawLive(now time.Time) {
 // liveRows breaks the live line into a few rows, since its figures are at the end. A bar stays whole.
 func (r *Reporter) liveRows(now time.Time) []string {
 	const mostRows, hang = 3, 4
-	line := r.running[0].liveLine(now, len(r.running)-1)
-	if r.running[0].total > 0 {
+	task := chooseShown(r.running)
+	line := task.liveLine(now, len(r.running)-1)
+	if task.total > 0 {
 		return []string{line}
 	}
 	rows := breakLine(Paint{screen: r.Screen}.withoutSecrets(line), r.Screen.width()-1, hang)
@@ -72,14 +90,23 @@ func (r *Reporter) liveRows(now time.Time) []string {
 
 // liveLine returns the task's live line. others is how many more tasks are running.
 func (l *live) liveLine(now time.Time, others int) string {
-	text := "  " + l.describe(now)
-	if others > 0 {
-		text += fmt.Sprintf("  (and %s)", prose.Count(others, "other"))
-	}
+	text := "  " + l.describe(now) + describeOthers(others)
 	if l.total > 0 {
 		text += "  " + l.progressBar()
 	}
 	return text
+}
+
+// plainLine is liveLine for a screen without live lines.
+func (l *live) plainLine(now time.Time, others int) string {
+	return beneath + l.describe(now) + l.describeRest(now) + describeOthers(others)
+}
+
+func describeOthers(count int) string {
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("  (and %s)", prose.Count(count, "other"))
 }
 
 // describe returns the running task in one line: name, host, time, what it waits for.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -16,21 +17,26 @@ type Looks struct {
 	Screen *Screen
 	Doing  string // is shown as long as nothing takes long
 
-	mu  sync.Mutex
-	now *live // the task that is being observed; nil if none is
+	mu       sync.Mutex
+	begun    time.Time // of the first Tick
+	observed []*live   // in the order of their start
 }
 
 // Event notes an event of a plan that is being made.
 func (l *Looks) Event(ev runs.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if ev.Kind == runs.TaskStart {
+		l.observed = append(l.observed, &live{entry: ev.Entry, since: ev.Time, told: ev.Time})
+		return
+	}
+	i := slices.IndexFunc(l.observed, func(task *live) bool { return ev.Entry == nil || task.entry == ev.Entry })
 	switch {
-	case ev.Kind == runs.TaskStart:
-		l.now = &live{entry: ev.Entry, since: ev.Time, told: ev.Time}
+	case i < 0:
 	case ev.Kind == runs.TaskEnd:
-		l.now = nil
-	case l.now != nil:
-		l.now.takeProgress(ev, l.Screen)
+		l.observed = slices.Delete(l.observed, i, i+1)
+	default:
+		l.observed[i].takeProgress(ev, l.Screen)
 	}
 }
 
@@ -38,9 +44,26 @@ func (l *Looks) Event(ev runs.Event) {
 func (l *Looks) Tick(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.now == nil || now.Sub(l.now.since) < quick {
-		l.Screen.Show("  " + l.Doing)
-		return
+	if l.begun.IsZero() {
+		l.begun = now
 	}
-	l.Screen.Show(l.now.liveLine(now, 0))
+	task, others := chooseShown(l.observed), len(l.observed)-1
+	isSlow := task != nil && now.Sub(task.since) >= quick
+	switch {
+	case isSlow && l.Screen.Live:
+		l.Screen.Show(task.liveLine(now, others))
+	case isSlow:
+		l.Screen.noteTask(task.plainLine(now, others))
+	case l.Screen.Live:
+		l.Screen.Show(l.describePlanning(now))
+	default:
+		l.Screen.noteTask(l.describePlanning(now))
+	}
+}
+
+func (l *Looks) describePlanning(now time.Time) string {
+	if passed := now.Sub(l.begun); passed >= quick {
+		return "  " + l.Doing + "  " + WholeSeconds(passed)
+	}
+	return "  " + l.Doing
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/charmbracelet/x/ansi"
 
@@ -28,6 +29,8 @@ type Screen struct {
 	clean func(string) string // nil leaves text as it is
 	live  []string            // the live lines
 	asks  bool                // the cursor is behind a question: no live lines
+
+	silence silence
 }
 
 // Scrub sets the function that removes secrets from every later text.
@@ -63,6 +66,7 @@ func (s *Screen) setAsking(asks bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asks = asks
+	s.silence.since, s.silence.isMidLine = time.Now(), false // an answer ends its line
 }
 
 // scrubbing applies clean to a text in a way that suits the text's format.
@@ -77,25 +81,38 @@ func (s *Screen) write(w io.Writer, text string, scrub scrubbing, makeSafe func(
 	if s.clean != nil {
 		text = scrub(text, s.clean)
 	}
+	if text == "" {
+		return
+	}
 	shown := s.live
+	if s.silence.isFilled {
+		shown = nil
+	}
 	s.eraseLines()
 	_, _ = io.WriteString(w, makeSafe(text))
-	if strings.HasSuffix(text, "\n") && !s.asks {
+	s.silence.since, s.silence.isMidLine = time.Now(), !strings.HasSuffix(text, "\n")
+	if !s.silence.isMidLine && !s.asks {
 		s.drawLines(shown)
 	}
 }
 
 // Show replaces the live lines; without any it removes them. Of more lines than the
-// terminal has, it shows the last ones. Without a live terminal it does nothing.
+// terminal has, it shows the last ones. Without a live terminal it prints nothing.
 func (s *Screen) Show(lines ...string) {
-	if !s.Live {
-		return
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.asks {
-		return
+	s.silence.task = ""
+	switch {
+	case !s.Live, s.asks:
+	case len(lines) > 0:
+		s.replaceLines(lines)
+		s.silence.since, s.silence.isFilled = time.Now(), false
+	case !s.silence.isFilled:
+		s.eraseLines()
 	}
+}
+
+func (s *Screen) replaceLines(lines []string) {
 	height := s.Height
 	if height <= 0 {
 		height = 24
@@ -116,7 +133,7 @@ func (s *Screen) Show(lines ...string) {
 func (s *Screen) eraseLines() {
 	if len(s.live) > 0 {
 		_, _ = io.WriteString(s.Err, "\r\x1b[2K"+strings.Repeat("\x1b[1A\x1b[2K", len(s.live)-1))
-		s.live = nil
+		s.live, s.silence.isFilled = nil, false
 	}
 }
 

@@ -73,7 +73,7 @@ func makeFastDir(t *testing.T) string {
 func (s *site) path(parts ...string) string { return filepath.Join(s.dir, filepath.Join(parts...)) }
 
 func (s *site) environment() []string {
-	return []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir(), "HOME=" + s.path("state"), "XDG_STATE_HOME=" + s.path("state")}
+	return []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir(), "HOME=" + s.path("state"), "XDG_STATE_HOME=" + s.path("state"), "ETCDPLAY_PROGRESS=off"}
 }
 
 func (s *site) runSandbox(t *testing.T, args ...string) {

@@ -221,5 +221,6 @@ func openPlaces(ui *console.Console, inv *inventory.Inventory, c engine.Cluster,
 	state, _ := ui.Site.StateDir() // without one, no segments wait
 	pool := ui.Site.NewPool(c, inv.Hosts(c), scrub)
 	pool.KeysApart = true // a refused host key is the problem of one place
-	return runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, StateDir: state, Dial: pool.Dial, Kept: &pool.Kept}), pool.Close
+	env := runs.Env{Host: pool.Host, StateDir: state, Dial: pool.Dial, Kept: &pool.Kept}
+	return ui.WithProgress(runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, env)), pool.Close
 }

@@ -17,9 +17,10 @@ const slowSampleTime = 10 * time.Second
 func checkSpeed(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) error {
 	t.sampleTime = slowSampleTime
 	t.showSampling = func(elapsed time.Duration) { ui.Screen.Show(describeSampling(elapsed)) }
-	ui.Screen.Show("  checking the cluster")
+	ui.ShowWork("checking the cluster")
 	r, err := checkOnce(ctx, ui, f, t)
 	ui.Screen.Show()
+	ui.EndWork()
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func targetOfAddresses(ctx context.Context, ui *console.Console, client clientFl
 	c := engine.Cluster{API: 3, TLS: client.tls, Auth: client.auth, Endpoints: lists.Map(members, memberAddress.url)}
 	kept := &engine.Kept{}
 	return &checkTarget{
-		look:      runs.ReadOnlyLook(&engine.Program{Cluster: c}, runs.Env{Dial: dialWithoutHosts(c.Endpoints), Kept: kept}),
+		look:      ui.WithProgress(runs.ReadOnlyLook(&engine.Program{Cluster: c}, runs.Env{Dial: dialWithoutHosts(c.Endpoints), Kept: kept})),
 		endpoints: c.Endpoints, label: members[0].hostPort(), close: kept.Close,
 	}, nil
 }
@@ -226,7 +226,7 @@ func newCheckTarget(ctx context.Context, ui *console.Console, pool *hosts.Pool, 
 	state, _ := ui.Site.StateDir() // without one, no runs are known
 	program := &engine.Program{Cluster: c, Hosts: inv.Hosts(c)}
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
-	t.look = runs.ReadOnlyLook(program, env)
+	t.look = ui.WithProgress(runs.ReadOnlyLook(program, env))
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
 	t.readNotes = func(ctx context.Context) []runs.Note { return runs.ReadNotes(ctx, program, env) }
 	t.remembered = runs.ReadOnlyLook(program, runs.Env{Host: pool.HostForPlan}).At

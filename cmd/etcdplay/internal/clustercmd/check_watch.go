@@ -19,6 +19,7 @@ import (
 // failure. On a terminal the report is replaced in place. Otherwise it is printed each time
 // that it says something else; with --json, after each check.
 func watchCluster(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) error {
+	defer ui.Idle()()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	live := ui.Screen.Live && console.IsTerminal(ui.Screen.Out)

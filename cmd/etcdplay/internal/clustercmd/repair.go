@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"strings"
@@ -104,9 +105,9 @@ func (r *repairCommand) Check() (check.Report, error) {
 		return check.Report{}, err
 	}
 	defer t.close()
-	defer r.ui.Screen.Show()
+	defer r.ui.EndWork()
 	t.renewalVars, r.cluster = r.renewalVars, t.label
-	r.ui.Screen.Show("  checking the cluster and its hosts")
+	r.ui.ShowWork("checking the cluster and its hosts")
 	report, err := repair.Settle(in.Ctx,
 		func() (check.Report, error) { return checkOnce(in.Ctx, r.ui, f, t) },
 		r.newWaitingView())
@@ -120,12 +121,11 @@ func (r *repairCommand) Check() (check.Report, error) {
 // showRereading says why the repair checks again.
 func (r *repairCommand) showRereading(readings []string) {
 	if len(readings) == 0 {
-		r.ui.Screen.Show("  testing what a copy of the data is still good for")
+		r.ui.ShowWork("testing what a copy of the data is still good for")
 		return
 	}
-	r.ui.Screen.Show()
 	r.ui.Notice("repair_wait", "", "Reading again with more time: "+strings.Join(readings, "; ")+".")
-	r.ui.Screen.Show("  checking the cluster and its hosts")
+	r.ui.ShowWork("checking the cluster and its hosts")
 }
 
 // newWaitingView returns what shows why the repair waits. Without a terminal, it prints the progress now and then.
@@ -133,12 +133,8 @@ func (r *repairCommand) newWaitingView() func(progress string) {
 	const between = 10 * time.Second
 	var told time.Time
 	return func(progress string) {
-		switch {
-		case progress == "":
-			r.ui.Screen.Show("  waiting for members that are starting, or electing a leader")
-		case r.ui.Screen.Live:
-			r.ui.Screen.Show("  " + progress)
-		case time.Since(told) >= between:
+		r.ui.ShowWork(cmp.Or(progress, "waiting for members that are starting, or electing a leader"))
+		if progress != "" && !r.ui.Screen.Live && time.Since(told) >= between {
 			told = time.Now()
 			r.ui.Notice("repair_wait", "", "Waiting: "+progress)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/check"
@@ -53,20 +54,22 @@ func (t *checkTarget) isWhole(c world.Cluster) bool {
 }
 
 // planRepairs returns the reasons for which a replacement or a restore would be refused.
-func (t *checkTarget) planRepairs(ctx context.Context, ui *console.Console) []operation.Refusal {
-	ui.Screen.Show("  planning a replacement of each member, and a restore")
-	defer ui.Screen.Show()
+func (t *checkTarget) planRepairs(ctx context.Context, ui *console.Console) (refusals []operation.Refusal) {
 	s, c := ui.Site, t.look.Cluster
 	s.Sent = t.draft
-	return operation.PlanRepairs(ctx, s, site.Target{Inventory: t.inventory, Cluster: c.Name}, t.pool, c.Members)
+	ui.ShowPlanning("planning a replacement of each member, and a restore", func(progress func(runs.Event)) {
+		refusals = operation.PlanRepairs(ctx, s, site.Target{Inventory: t.inventory, Cluster: c.Name}, t.pool, c.Members, progress)
+	})
+	return refusals
 }
 
-func (t *checkTarget) planUpkeep(ctx context.Context, ui *console.Console, version string) []operation.JobPlan {
-	ui.Screen.Show("  planning a restart, a change of settings, and an upgrade")
-	defer ui.Screen.Show()
+func (t *checkTarget) planUpkeep(ctx context.Context, ui *console.Console, version string) (plans []operation.JobPlan) {
 	s := ui.Site
 	s.Sent = t.draft
-	return operation.PlanUpkeep(ctx, s, site.Target{Inventory: t.inventory, Cluster: t.look.Cluster.Name}, t.pool, version)
+	ui.ShowPlanning("planning a restart, a change of settings, and an upgrade", func(progress func(runs.Event)) {
+		plans = operation.PlanUpkeep(ctx, s, site.Target{Inventory: t.inventory, Cluster: t.look.Cluster.Name}, t.pool, version, progress)
+	})
+	return plans
 }
 
 // describeRefusals returns a note for each reason.

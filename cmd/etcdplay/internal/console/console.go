@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"golang.org/x/term"
@@ -37,9 +38,10 @@ type Console struct {
 	JSON, Nagios bool
 
 	advising *advisingOutput // Output
-	folds    bool            // a phase that has succeeded is shown as one line
-	input    *bufio.Reader   // of Stdin
-	line     chan answer     // gets the line that is being read; nil if none is
+	progress *progress
+	folds    bool          // a phase that has succeeded is shown as one line
+	input    *bufio.Reader // of Stdin
+	line     chan answer   // gets the line that is being read; nil if none is
 
 	// endQuestion ends the wait for an answer. It holds nil while no question is open.
 	endQuestion *atomic.Pointer[context.CancelFunc]
@@ -75,6 +77,8 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 	ui.fit(&ui.Screen.Paint, stdout)
 	ui.fit(&ui.Screen.Warn, stderr)
 	ui.folds = ui.Screen.Live && IsTerminal(stdout) && !verbose
+	hasTextfile := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--textfile") })
+	ui.progress = &progress{screen: ui.Screen, isWanted: ui.wantsProgress(hasTextfile)}
 	text := &textOutput{screen: ui.Screen}
 	if ui.Site.Scenario() != "" { // its patterns must not depend on where lines break
 		text.width = math.MaxInt32

@@ -26,8 +26,6 @@ type Output interface {
 
 	// printPlan prints a plan. origin is a text for the place between its tasks and its summary.
 	printPlan(plan *runs.Plan, title, origin string, outlook *planfile.Outlook)
-	// showObservations returns the function that gets what a plan reads, see runs.Env.Looking.
-	showObservations(l *render.Looks) func(runs.Event)
 	// showEvents returns the function that prints the events of a run.
 	showEvents(r *render.Reporter, sources map[string][]byte) func(runs.Event)
 	// beginParagraph puts a blank line before the next findings.
@@ -80,8 +78,6 @@ func (o *textOutput) printPlan(plan *runs.Plan, title, origin string, outlook *p
 	}
 }
 
-func (o *textOutput) showObservations(l *render.Looks) func(runs.Event) { return l.Event }
-
 func (o *textOutput) showEvents(r *render.Reporter, sources map[string][]byte) func(runs.Event) {
 	r.Findings = func(ds engine.Diagnostics) string {
 		if !o.screen.Warn.Verbose {
@@ -113,8 +109,6 @@ func (o jsonOutput) Findings(ds engine.Diagnostics, sources map[string][]byte) {
 func (o jsonOutput) printPlan(plan *runs.Plan, _, _ string, _ *planfile.Outlook) {
 	o.Result("", render.PlanRecords(plan, time.Now().UTC())...)
 }
-
-func (o jsonOutput) showObservations(*render.Looks) func(runs.Event) { return nil }
 
 func (o jsonOutput) showEvents(_ *render.Reporter, sources map[string][]byte) func(runs.Event) {
 	return func(ev runs.Event) { o.screen.PrintJSON(report.EventLine(ev, sources)) }

@@ -20,12 +20,16 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// ShowPlanning calls plan. Meanwhile the live line shows doing, or the check that takes long.
+// ShowPlanning calls plan. Meanwhile the screen shows doing, or the check that takes long.
 func (ui *Console) ShowPlanning(doing string, plan func(progress func(runs.Event))) {
+	if !ui.progress.isWanted {
+		plan(func(runs.Event) {})
+		return
+	}
 	observations := &render.Looks{Screen: ui.Screen, Doing: doing}
 	observations.Tick(time.Now())
 	defer ui.keepDrawing(observations.Tick)()
-	plan(ui.showObservations(observations))
+	plan(observations.Event)
 }
 
 // PrintPlan prints a plan with its notes, and why it cannot be run. outlook may be nil.

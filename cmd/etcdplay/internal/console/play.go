@@ -106,10 +106,10 @@ func (ui *Console) open(req operation.Request, out *PlanOutput) (*operation.Oper
 
 func (ui *Console) close(op *operation.Operation) {
 	if len(op.Program.Notices) > 0 {
-		ui.Screen.Show("  sending notifications")
+		ui.ShowWork("sending notifications")
 	}
 	undelivered := op.Close()
-	ui.Screen.Show()
+	ui.EndWork()
 	if len(undelivered) > 0 {
 		ui.beginParagraph()
 		ui.Findings(undelivered, nil)

@@ -1,10 +1,6 @@
 package console
 
 import (
-	"context"
-	"sync"
-	"time"
-
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
@@ -49,20 +45,4 @@ func (ui *Console) NewReporter(plan *runs.Plan, sources map[string][]byte) (*ren
 		}
 	}
 	return r, ui.showEvents(r, sources)
-}
-
-// keepDrawing redraws the live line five times a second, for its clock. stop removes the line.
-func (ui *Console) keepDrawing(draw func(now time.Time)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var drawing sync.WaitGroup
-	drawing.Go(func() {
-		for ui.Screen.Live && engine.Sleep(ctx, 200*time.Millisecond) {
-			draw(time.Now())
-		}
-	})
-	return func() {
-		cancel()
-		drawing.Wait()
-		ui.Screen.Show()
-	}
 }

@@ -74,9 +74,9 @@ func (ui *Console) askValues(m *operation.Missing) (values []string, err error) 
 	defer in.Stop()
 	var down []string
 	if slices.ContainsFunc(m.Variables, operation.TakesHosts) {
-		ui.Screen.Show("  asking the members")
+		ui.ShowWork("asking the members")
 		down = m.FindDown(in.Ctx)
-		ui.Screen.Show()
+		ui.EndWork()
 	}
 	for _, v := range m.Variables {
 		intro, offer := cmp.Or(v.Description, "The playbook needs a "+v.Type+"."), ""

@@ -261,6 +261,7 @@ func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
 	if err != nil {
 		return err
 	}
+	defer p.ui.Idle()() // it waits for its runs and gates, maybe for days
 	runner := &fleet.Runner{Machine: machine, Env: p.ui.Site.Environ}
 	signals := make(chan os.Signal, 4)
 	if !local.Fleet().Dry {

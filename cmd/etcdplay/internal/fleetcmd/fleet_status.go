@@ -76,6 +76,7 @@ func (p *fleets) listCommand() *cobra.Command {
 func (p *fleets) watchFleet(before *fleet.Fleet, html string) error {
 	in := p.ui.CatchSignals()
 	defer in.Stop()
+	defer p.ui.Idle()()
 	defer p.ui.Screen.Show()
 	for wasAway := false; ; {
 		began := time.Now()

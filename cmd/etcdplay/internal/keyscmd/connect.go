@@ -3,17 +3,13 @@ package keyscmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/keyspace"
 )
@@ -63,21 +59,4 @@ func (c *command) openInventory(ctx context.Context, n needs) (engine.Look, func
 	state, _ := c.ui.Site.StateDir() // only a backup needs one, and then says so
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Version: site.Version()}
 	return runs.ReadOnlyLook(&engine.Program{Cluster: cluster, Hosts: inv.Hosts(cluster)}, env), pool.Close, nil
-}
-
-// withProgress returns a Look that shows what it is doing in the terminal's live line.
-func withProgress(l engine.Look, screen *render.Screen) engine.Look {
-	var doing atomic.Pointer[string]
-	doing.Store(new("reading"))
-	l.Say = func(format string, args ...any) {
-		text := fmt.Sprintf(format, args...)
-		doing.Store(&text)
-		screen.Show("  " + text)
-	}
-	l.Progress = func(done, total int64) {
-		if total > 0 {
-			screen.Show(fmt.Sprintf("  %s: %d%% of %s", *doing.Load(), 100*done/total, size.Format(total)))
-		}
-	}
-	return l
 }

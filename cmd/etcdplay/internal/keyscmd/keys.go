@@ -131,7 +131,6 @@ func (c *command) run(q query) error {
 	c.out = newOutput(in.Ctx, c.ui)
 	err := c.answer(in.Ctx, q, sources)
 	unwritten := c.out.flush()
-	c.ui.Screen.Show()
 	switch {
 	case in.Ctx.Err() != nil:
 		return runs.ErrInterrupted
@@ -149,7 +148,7 @@ func (c *command) answer(ctx context.Context, q query, sources []keyspace.Source
 		return err
 	}
 	defer closeLook()
-	reader := q.newReader(withProgress(look, c.ui.Screen), q.selected)
+	reader := q.newReader(c.ui.WithProgress(look), q.selected)
 	defer reader.Close()
 	states, err := reader.Open(ctx, sources...)
 	if err != nil {

@@ -20,29 +20,36 @@ type output struct {
 }
 
 func newOutput(ctx context.Context, ui *console.Console) *output {
-	buffer := bufio.NewWriterSize(stdout{ctx, ui.Screen}, 64<<10)
+	buffer := bufio.NewWriterSize(stdout{ctx, ui}, 64<<10)
 	return &output{ui: ui, isTerminal: console.IsTerminal(ui.Screen.Out), buffer: buffer, screen: &render.Screen{Out: buffer}}
 }
 
 // printText prints a result for people. Only a terminal gets signs for control characters.
 func (o *output) printText(text string) error {
+	buffered := o.buffer.Buffered()
 	if o.isTerminal {
 		o.screen.Print(text)
 	} else {
 		o.screen.PrintExact(text)
 	}
-	return o.findFailure()
+	return o.finishResult(buffered + len(text))
 }
 
 // printRecord prints a result for --json.
 func (o *output) printRecord(r render.Record) error {
 	r.Level, r.Timestamp = "info", time.Now().UTC()
-	o.screen.PrintJSON(r.Line())
-	return o.findFailure()
+	line, buffered := r.Line(), o.buffer.Buffered()
+	o.screen.PrintJSON(line)
+	return o.finishResult(buffered + len(line))
 }
 
-// findFailure returns the error of the first write that has failed, which the buffer keeps.
-func (o *output) findFailure() error {
+// finishResult writes the rest of a result of which the buffer has written a part, so that a line of progress cannot
+// land within it. printed is the least that the buffer has if it has written nothing. The error is that of the first
+// write that has failed, which the buffer keeps.
+func (o *output) finishResult(printed int) error {
+	if o.buffer.Buffered() < printed {
+		return o.flush()
+	}
 	_, err := o.buffer.Write(nil)
 	return err
 }
@@ -55,22 +62,21 @@ func (o *output) remark(r render.Record) {
 	if o.flush() != nil { // the last flush reports it
 		return
 	}
-	o.ui.Screen.Show()
 	o.ui.Remark(r.Message+"\n", r)
 }
 
-// stdout writes to the Out of a screen. Ctrl-C ends a write that waits for a reader such as less.
+// stdout writes to the Out of the console's screen. Ctrl-C ends a write that waits for a reader such as less.
 type stdout struct {
-	ctx    context.Context
-	screen *render.Screen
+	ctx context.Context
+	ui  *console.Console
 }
 
 // Write may still read p after an error. A bufio.Writer does not change p after one.
 func (s stdout) Write(p []byte) (int, error) {
-	s.screen.Show()
+	defer s.ui.Idle()()
 	written := make(chan error, 1)
 	go func() {
-		_, err := s.screen.Out.Write(p)
+		_, err := s.ui.Screen.Out.Write(p)
 		written <- err
 	}()
 	select {

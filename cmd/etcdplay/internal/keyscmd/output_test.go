@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 )
 
 func TestFormatName(t *testing.T) {
@@ -52,7 +53,20 @@ func TestInterruptEndsWaitingWrite(t *testing.T) {
 		_, _ = reader.Read(make([]byte, 1)) // the write has begun, and nobody reads the rest
 		interrupt()
 	}()
-	if _, err := (stdout{ctx, &render.Screen{Out: writer}}).Write([]byte("two pages")); !errors.Is(err, context.Canceled) {
+	if _, err := (stdout{ctx, console.New(nil, nil, writer, io.Discard, nil)}).Write([]byte("two pages")); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want %v", err, context.Canceled)
+	}
+}
+
+func TestOutputIsWrittenInWholeResults(t *testing.T) {
+	var written strings.Builder
+	o := newOutput(t.Context(), console.New(nil, nil, &written, io.Discard, nil))
+	for range 100 {
+		if err := o.printText(strings.Repeat("v", 999) + "\n"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := written.Len(); n == 0 || n%1000 != 0 {
+		t.Errorf("%d bytes were written, want some results of 1000 bytes", n)
 	}
 }

@@ -99,8 +99,7 @@ func (c *command) runSalvage(o salvage.Options) error {
 		return err
 	}
 	defer closeLook()
-	r, err := salvage.Run(in.Ctx, withProgress(look, c.ui.Screen), o)
-	c.ui.Screen.Show()
+	r, err := salvage.Run(in.Ctx, c.ui.WithProgress(look), o)
 	switch {
 	case err != nil && in.Ctx.Err() != nil:
 		return runs.ErrInterrupted

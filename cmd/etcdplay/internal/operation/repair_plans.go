@@ -30,13 +30,13 @@ const repairPlanTimeout = time.Minute
 
 // PlanRepairs plans what an outage would need while the cluster is well: a replacement of each of these members,
 // and a restore. It takes the playbooks that repair would take, and the connections of pool. It changes and
-// shows nothing.
-func PlanRepairs(ctx context.Context, s site.Site, t site.Target, pool *hosts.Pool, members []string) (all []Refusal) {
+// shows nothing; progress gets what the plans read, without secrets.
+func PlanRepairs(ctx context.Context, s site.Site, t site.Target, pool *hosts.Pool, members []string, progress func(runs.Event)) (all []Refusal) {
 	s.View = noView{}
 	plan := func(playbook string, vars ...string) *Refusal {
 		t.Vars = append(vars, "even_if_healthy=true")
 		var r Refusal
-		r.Why, r.Unknown = planInTime(ctx, s, Source{Playbook: playbook, Target: t, Advised: true, skipsHooks: true}, pool)
+		r.Why, r.Unknown = planInTime(ctx, s, Source{Playbook: playbook, Target: t, Advised: true, skipsHooks: true}, pool, progress)
 		if r.Why == "" {
 			return &r
 		}
@@ -57,10 +57,13 @@ func PlanRepairs(ctx context.Context, s site.Site, t site.Target, pool *hosts.Po
 }
 
 // planInTime is whyRefused with a time limit. unknown says that the plan has not ended.
-func planInTime(ctx context.Context, s site.Site, src Source, pool *hosts.Pool) (why string, unknown bool) {
-	limited, progress, cancel := limitStall(ctx)
+func planInTime(ctx context.Context, s site.Site, src Source, pool *hosts.Pool, progress func(runs.Event)) (why string, unknown bool) {
+	limited, postpone, cancel := limitStall(ctx)
 	defer cancel()
-	why = whyRefused(limited, s, src, pool, progress)
+	why = whyRefused(limited, s, src, pool, func(e runs.Event) {
+		postpone(e)
+		progress(e)
+	})
 	if why != "" && limited.Err() != nil {
 		return "Planning made no progress for a minute.", true
 	}
@@ -90,7 +93,10 @@ func whyRefused(ctx context.Context, s site.Site, src Source, pool *hosts.Pool, 
 	}
 	defer b.end()
 	b.Hosts = pool
-	plan, err := b.MakePlan(ctx, progress)
+	plan, err := b.MakePlan(ctx, func(e runs.Event) {
+		e.Message = b.Scrub.String(e.Message) // the view does not know the secrets of this plan
+		progress(e)
+	})
 	if err != nil {
 		return b.Scrub.String(describeErrors(exit.Diagnose(err).Findings))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 //go:embed upgrade_trial.hcl
@@ -28,11 +29,11 @@ type JobPlan struct {
 }
 
 // PlanUpkeep is PlanRepairs for the usual jobs on a healthy cluster whose members run this version of etcd.
-func PlanUpkeep(ctx context.Context, s site.Site, t site.Target, pool *hosts.Pool, version string) []JobPlan {
+func PlanUpkeep(ctx context.Context, s site.Site, t site.Target, pool *hosts.Pool, version string, progress func(runs.Event)) []JobPlan {
 	s.View = noView{}
 	plan := func(s site.Site, job, playbook string, vars ...string) JobPlan {
 		t.Vars = vars
-		why, unknown := planInTime(ctx, s, Source{Playbook: playbook, Target: t, Advised: true, skipsHooks: true}, pool)
+		why, unknown := planInTime(ctx, s, Source{Playbook: playbook, Target: t, Advised: true, skipsHooks: true}, pool, progress)
 		return JobPlan{Job: job, Why: why, Unknown: unknown}
 	}
 	next := nextPatch(version)

@@ -29,6 +29,7 @@ shipped files below $XDG_CACHE_HOME/etcdplay, by default ~/.cache/etcdplay.`,
 				return exit.Usagef("To check a file yourself: "+advice.Inline("validate", "FILE"),
 					"This command speaks the Language Server Protocol, so an editor has to start it. See docs/how-to/editors.md for the set-up.")
 			}
+			defer ui.Idle()()
 			o := lsp.Options{Types: ui.Site.Types(), Version: site.Version(), Cache: cacheDir(ui.Site.Env), Log: ui.Screen.Err}
 			return lsp.Serve(cmd.Context(), ui.Stdin, ui.Screen.Out, o)
 		},

@@ -34,9 +34,9 @@ func rehearseFaults(ctx context.Context, ui *console.Console, r *rehearsing, f *
 	}
 	ui.Notice("rehearsal", "", fmt.Sprintf("Now the run is stopped, once at each change: %d in all, %d at a time. Each takes a sandbox with %s of memory.",
 		steps, f.Parallel, size.Format(f.Needs.Memory)))
-	defer ui.Screen.Show()
+	defer ui.EndWork()
 	f.Progress = func(done int, doing []string) {
-		ui.Screen.Show(fmt.Sprintf("  %d of %d done; stopping at %s", done, steps, strings.Join(doing, ", ")))
+		ui.ShowWork(fmt.Sprintf("%d of %d done; stopping at %s", done, steps, strings.Join(doing, ", ")))
 	}
 	stops, err := f.Try(ctx)
 	if err != nil {

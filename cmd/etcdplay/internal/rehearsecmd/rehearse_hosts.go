@@ -47,8 +47,8 @@ func readRealHosts(ctx context.Context, ui *console.Console, ref string, r *rehe
 	defer op.Close()
 	r.scrub = op.Scrub
 	env := op.Env()
-	ui.Screen.Show("  reading the real hosts")
-	defer ui.Screen.Show()
+	ui.ShowWork("reading the real hosts")
+	defer ui.EndWork()
 	if err := op.ReadHosts(ctx); err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func readRealHosts(ctx context.Context, ui *console.Console, ref string, r *rehe
 			Help: "The real hosts were checked and planned for, but the rehearsal runs with the sandbox's own settings.",
 		}), nil
 	}
-	look := runs.ReadOnlyLook(op.Program, env)
+	look := ui.WithProgress(runs.ReadOnlyLook(op.Program, env))
 	r.real = &realHosts{
 		cluster: readTwins(ctx, op.Program, look),
 		members: tasks.Survey(ctx, look, op.Program.Cluster.Endpoints),

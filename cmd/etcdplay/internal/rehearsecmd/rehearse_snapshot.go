@@ -32,9 +32,9 @@ func beginWithSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, 
 	if err != nil {
 		return err
 	}
-	ui.Screen.Show("  checking the snapshot")
+	ui.ShowWork("checking the snapshot")
 	contents, err := snapshot.Inspect(ctx, file)
-	ui.Screen.Show()
+	ui.EndWork()
 	if err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
@@ -88,8 +88,8 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 		return r.snapshot, "snapshot " + r.snapshot, nil
 	}
 	r.fetched = true
-	ui.Screen.Show("  fetching the backup")
-	defer ui.Screen.Show()
+	ui.ShowWork("fetching the backup")
+	defer ui.EndWork()
 	scrub := ui.Site.NewScrubber()
 	all := r.inv.Hosts(r.site)
 	pool := ui.Site.NewPool(r.site, all, scrub)
@@ -98,7 +98,7 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: r.site, Hosts: all}, runs.Env{
 		Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Version: site.Version(),
 	})
-	fetched, err := backup.FetchSource(ctx, look, r.snapshot, dir)
+	fetched, err := backup.FetchSource(ctx, ui.WithProgress(look), r.snapshot, dir)
 	if err != nil {
 		return "", "", err
 	}

@@ -159,8 +159,8 @@ func reproduceRun(ui *console.Console, args []string, f reproduction) error {
 	if err := removeReproduced(dir); err != nil {
 		return err
 	}
-	b, err := bringToStep(in.Ctx, ui, p, dir, false, func(what string) { ui.Screen.Show("  " + what) })
-	ui.Screen.Show()
+	b, err := bringToStep(in.Ctx, ui, p, dir, false, ui.ShowWork)
+	ui.EndWork()
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func tryWaysOut(ctx context.Context, ui *console.Console, p *repetition, f repro
 	}
 	defer os.RemoveAll(dir)
 	var done atomic.Int32
-	show := func() { ui.Screen.Show(fmt.Sprintf("  testing in sandboxes: %d of %d done", done.Load(), len(ways))) }
+	show := func() { ui.ShowWork(fmt.Sprintf("testing in sandboxes: %d of %d done", done.Load(), len(ways))) }
 	show()
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(usualNeeds.Parallel(dir))
@@ -77,7 +77,7 @@ func tryWaysOut(ctx context.Context, ui *console.Console, p *repetition, f repro
 		})
 	}
 	err = g.Wait()
-	ui.Screen.Show()
+	ui.EndWork()
 	if err != nil {
 		return err
 	}

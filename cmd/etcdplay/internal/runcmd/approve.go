@@ -91,6 +91,7 @@ func approvePlan(ui *console.Console, path string, f approveFlags) error {
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
+	defer ui.Idle()() // an agent may wait until its key is touched
 	key, done, err := p.chooseKey(in.Ctx, f.key)
 	if err != nil {
 		return err

@@ -32,6 +32,7 @@ the run ends, with the exit code of the run.`,
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
+			defer ui.Idle()()
 			ctx, cancel := signal.NotifyContext(context.Background(), console.ListEndingSignals()...)
 			defer cancel()
 			r, err := runToWatch(ctx, ui, args)

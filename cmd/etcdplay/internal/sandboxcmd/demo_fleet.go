@@ -46,6 +46,7 @@ type fleetDemo struct {
 func demoClusterName(i int) string { return fmt.Sprint("pg-", i+1) }
 
 func runFleetDemo(ui *console.Console) error {
+	defer ui.Idle()() // its commands write to the same streams
 	d := &fleetDemo{}
 	return d.play(ui, d.stopClusters, d.startClusters, d.runCanary, d.killWorker, d.resumeFleet, d.verifyClusters)
 }

@@ -156,8 +156,8 @@ func MakeWithPassword(ctx context.Context, ui *console.Console, o sandbox.Option
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if o.Progress == nil {
-		o.Progress = func(what string) { ui.Screen.Show("  " + what) }
-		defer ui.Screen.Show()
+		o.Progress = ui.ShowWork
+		defer ui.EndWork()
 	}
 	s, err := sandbox.Up(ctx, o)
 	if err != nil {

@@ -143,6 +143,7 @@ func sandboxExecCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 		Short: "run a program on a host of a sandbox",
 		Args:  console.Takes(2, -1, "a host and a program"),
 		RunE: p.onSandbox(ui, func(ctx context.Context, s *sandbox.Sandbox, args []string) error {
+			defer ui.Idle()() // stderr is the program's
 			if err := checkSandboxHost(s, args[0]); err != nil {
 				return err
 			}

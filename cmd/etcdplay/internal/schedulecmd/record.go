@@ -57,6 +57,7 @@ destination fails, but keeps trying.`,
 			if end {
 				return r.end(in.Ctx)
 			}
+			defer ui.Idle()()
 			return r.run(in.Ctx)
 		},
 	}

@@ -71,7 +71,7 @@ func begin(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	b := &background{cmd: exec.Command(path, args[2:]...), ended: make(chan struct{})}
 	b.cmd.Dir = ts.MkAbs(".")
-	for _, name := range []string{"HOME", "XDG_STATE_HOME", "TMPDIR", "PATH", "ETCDPLAY_INVENTORY", scenario.Variable} {
+	for _, name := range []string{"HOME", "XDG_STATE_HOME", "TMPDIR", "PATH", "ETCDPLAY_INVENTORY", "ETCDPLAY_PROGRESS", scenario.Variable} {
 		b.cmd.Env = append(b.cmd.Env, name+"="+ts.Getenv(name))
 	}
 	b.cmd.Stdout, b.cmd.Stderr = shared{b, &b.stdout}, shared{b, &b.stderr}

@@ -44,6 +44,7 @@ func SetUp(env *testscript.Env, root string) error {
 		}
 		env.Setenv(name, dir)
 	}
+	env.Setenv("ETCDPLAY_PROGRESS", "off") // what a command prints must not depend on the speed of the machine
 	env.Values[processesKey{}] = processes{}
 	env.Defer(func() {
 		if err := scenario.RemoveSandboxes(root); err != nil {
