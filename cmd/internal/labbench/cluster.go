@@ -70,7 +70,7 @@ func connect(s setup) (_ *cluster, err error) {
 // form starts a new cluster with a history on the hosts. Nothing is left of the one before.
 func (c *cluster) form(ctx context.Context) error {
 	// A new member must not meet those of the cluster before, which has the same ID.
-	if err := c.onAll("systemctl kill -s KILL etcd-member; systemctl stop etcd-member"+forget+forgetUnit+freshData, ""); err != nil {
+	if err := c.clearHosts(); err != nil {
 		return err
 	}
 	if err := c.configure("systemctl enable -q etcd-member && systemctl start --no-block etcd-member"); err != nil {
@@ -80,6 +80,11 @@ func (c *cluster) form(ctx context.Context) error {
 		return err
 	}
 	return c.writeHistory(ctx)
+}
+
+// clearHosts ends the members, and removes their data and what commands have left.
+func (c *cluster) clearHosts() error {
+	return c.onAll("systemctl kill -s KILL etcd-member; systemctl stop etcd-member; systemctl reset-failed etcd-member"+forget+forgetUnit+freshData, "")
 }
 
 // configure gives each host the drop-in of a member of a new cluster, and then runs a line of shell there.
@@ -211,17 +216,20 @@ func (c *cluster) id(ctx context.Context) (uint64, error) {
 }
 
 // firstLeads waits until all members serve, and makes that on the first host the leader.
-func (c *cluster) firstLeads(ctx context.Context) error {
+func (c *cluster) firstLeads(ctx context.Context) error { return c.makeLeader(ctx, 1) }
+
+// makeLeader is firstLeads for any host.
+func (c *cluster) makeLeader(ctx context.Context, host int) error {
 	for n := 1; n <= 3; n++ {
 		if err := c.serves(ctx, n); err != nil {
 			return err
 		}
 	}
-	status, err := c.clients[1].Status(ctx, clientURL(1))
+	status, err := c.clients[host].Status(ctx, clientURL(host))
 	if err != nil || status.Leader == status.Header.MemberId {
 		return err
 	}
-	for n := 2; n <= 3; n++ {
+	for n := 1; n <= 3; n++ {
 		s, err := c.clients[n].Status(ctx, clientURL(n))
 		if err != nil {
 			return err

@@ -40,6 +40,8 @@ func random(r *rand.ChaCha8) []byte {
 
 func keyName(i int) string { return fmt.Sprintf("/app/pods/%07d", i) }
 
+func numberedJSON(r *rand.ChaCha8, i int) (key string, value []byte) { return keyName(i), likeJSON(r) }
+
 // fill writes so many keys, 120 in each transaction.
 func (c *cluster) fill(ctx context.Context, keys int, next values) error {
 	r := rand.NewChaCha8([32]byte{})
@@ -74,7 +76,7 @@ func (c *cluster) writeHistory(ctx context.Context) error {
 
 // growSnapshot adds the keys from first to before end to a snapshot, as etcd would store them. That takes a
 // fraction of the time and the disk space of writing them to a cluster.
-func growSnapshot(file string, first, end int) error {
+func growSnapshot(file string, first, end int, next func(*rand.ChaCha8, int) (key string, value []byte)) error {
 	info, err := os.Stat(file)
 	if err != nil {
 		return err
@@ -96,7 +98,8 @@ func growSnapshot(file string, first, end int) error {
 			revision := int64(binary.BigEndian.Uint64(last))
 			for stop := min(end, i+2000); i < stop; i++ {
 				revision++
-				entry, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte(keyName(i)), Value: likeJSON(r), CreateRevision: revision, ModRevision: revision, Version: 1})
+				key, value := next(r, i)
+				entry, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: value, CreateRevision: revision, ModRevision: revision, Version: 1})
 				if err == nil { // eight bytes, a sign, eight bytes
 					err = b.Put(binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(nil, uint64(revision)), '_'), 0), entry)
 				}

@@ -53,20 +53,30 @@ func isBusy() bool {
 	return laterIdle-idle < available/2
 }
 
-// record replaces the figures of a part, unless that is "", and writes the document with those of all parts.
-func (s setup) record(part string, m measured) error {
+// readResults returns the recorded figures, by part.
+func (s setup) readResults() (map[string]measured, error) {
 	all := map[string]measured{}
 	text, err := os.ReadFile(s.Results)
 	if err == nil {
 		err = json.Unmarshal(text, &all)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s: %w", s.Results, err)
+		return nil, fmt.Errorf("%s: %w", s.Results, err)
+	}
+	return all, nil
+}
+
+// record replaces the figures of a part, unless that is "", and writes the document with those of all parts.
+func (s setup) record(part string, m measured) error {
+	all, err := s.readResults()
+	if err != nil {
+		return err
 	}
 	if part != "" {
 		all[part] = m
 	}
-	if text, err = json.MarshalIndent(all, "", " "); err != nil {
+	text, err := json.MarshalIndent(all, "", " ")
+	if err != nil {
 		return err
 	}
 	return errors.Join(os.WriteFile(s.Results, append(text, '\n'), 0o644), writeDocument(s.Document, document(all)))
@@ -115,10 +125,11 @@ const again = `
 
     make bench-lab                        # as root on Linux
     make bench-lab FLAGS='-part restore'  # one part; the others keep their figures
+    make bench-lab FLAGS='-part clients -job backup -cache evicted -logs /tmp/logs'  # one row, and the command's output
 
-` + "`bin/bench-lab -help`" + ` lists the parts. The part ` + "`large`" + ` needs 36 GB of disk. The scripts, and the figures
-of each round, are in [cmd/internal/labbench](../../cmd/internal/labbench). ` + "`make bench`" + ` runs Go's benchmarks:
-many hosts, large inventories, backups to S3, and what clients notice of each job.
+` + "`bin/bench-lab -help`" + ` lists the parts. The part ` + "`large`" + ` needs 36 GB of disk. The part ` + "`clients`" + ` needs 18 GB of disk, and memory to cache three databases,
+and fails if it misses a goal. The scripts, and the figures of each round, are in [cmd/internal/labbench](../../cmd/internal/labbench).
+` + "`make bench`" + ` runs Go's benchmarks: many hosts, large inventories, backups to S3, and what clients of a small cluster notice of each job.
 `
 
 // document returns docs/developers/benchmarks.md.
@@ -128,7 +139,7 @@ func document(all map[string]measured) string {
 	names := map[string][]string{} // of the parts, by when
 	for _, p := range parts {
 		if m, ok := all[p.name]; ok {
-			if p.name != lostPart { // it has its own table
+			if p.name != lostPart && p.name != clientsPart { // these have their own tables
 				jobs = append(jobs, m.Jobs...)
 			}
 			text := m.Date.Format("2 January 2006") + " on " + m.Machine
@@ -150,6 +161,7 @@ func document(all map[string]measured) string {
 	}
 	writeReplacements(&b, jobs)
 	writeLost(&b, all[lostPart].Jobs)
+	writeClients(&b, all[clientsPart].Jobs)
 	writeMemory(&b, jobs)
 	return b.String() + again
 }

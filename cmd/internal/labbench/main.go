@@ -20,15 +20,19 @@ import (
 
 // setup is what is measured, with what.
 type setup struct {
-	RootFS   string // of the hosts
-	Etcd     string // folder with etcd, etcdctl and etcdutl
-	Etcdplay string
-	Parts    string // names of parts, with commas between them; empty for all
-	Rounds   int    // 0 for as many as each job has by default
-	MB       int    // size of the database
-	Results  string // file with the figures of all parts
-	Document string
-	Lab      string // folder of the lab that is up
+	RootFS    string // of the hosts
+	Etcd      string // folder with etcd, etcdctl and etcdutl
+	Etcdplay  string
+	Parts     string // names of parts, with commas between them; empty for all
+	Rounds    int    // 0 for as many as each job has by default
+	MB        int    // size of the database
+	ClientsMB int    // the same in the part clients
+	Jobs      string // names of that part's jobs, like Parts
+	Cache     string // its cacheState; empty for both
+	Logs      string // folder for the output of its commands; empty for none
+	Results   string // file with the figures of all parts
+	Document  string
+	Lab       string // folder of the lab that is up
 }
 
 // here is the folder of this program in the repository.
@@ -50,6 +54,7 @@ var parts = []part{
 	{"random", (*cluster).measureRandom},
 	{"large", (*cluster).measureLarge},
 	{"save", (*cluster).measureSave},
+	{clientsPart, (*cluster).measureClients},
 	{"upgrade", (*cluster).measureUpgrade},
 }
 
@@ -61,6 +66,10 @@ func main() {
 	flag.StringVar(&s.Parts, "part", "", "measure only these `PARTS`, with commas between them: "+strings.Join(partNames(), ", ")+"; none only writes the document")
 	flag.IntVar(&s.Rounds, "rounds", 0, "rounds of each job; 0 for as many as it needs")
 	flag.IntVar(&s.MB, "mb", 500, "size of the database in `MB`; the part random takes two fifths of it, and large also ten times as much")
+	flag.IntVar(&s.ClientsMB, "clients-mb", 2200, "size of the database in the part clients, in `MB`")
+	flag.StringVar(&s.Jobs, "job", "", "in the part clients, measure only these `JOBS`; the others keep their rows: "+strings.Join(listClientJobNames(), ", "))
+	flag.StringVar(&s.Cache, "cache", "", "in the part clients, measure only with the databases in this `STATE`: cached or evicted")
+	flag.StringVar(&s.Logs, "logs", "", "in the part clients, keep each command's output in `FOLDER`, with times and with what clients noticed")
 	flag.StringVar(&s.Results, "results", here+"/results.json", "`FILE` that keeps the figures of each part until it is measured again")
 	flag.StringVar(&s.Document, "out", "docs/developers/benchmarks.md", "the document `FILE`")
 	flag.StringVar(&s.Lab, "lab", "", "the lab that is up (used by the program itself)")
@@ -85,8 +94,11 @@ func partNames() (names []string) {
 }
 
 // has reports whether the part is to be measured.
-func (s setup) has(part string) bool {
-	return s.Parts == "" || slices.Contains(strings.Split(s.Parts, ","), part)
+func (s setup) has(part string) bool { return isChosen(s.Parts, part) }
+
+// isChosen reports whether a flag has the name between its commas, or is empty.
+func isChosen(names, name string) bool {
+	return names == "" || slices.Contains(strings.Split(names, ","), name)
 }
 
 // rounds is how many are measured, if a job has so many by default.
@@ -108,6 +120,9 @@ func measureInLab(ctx context.Context, s setup) (err error) {
 		if name != "" && !slices.Contains(partNames(), name) {
 			return fmt.Errorf("there is no part %s, only %s", name, strings.Join(partNames(), ", "))
 		}
+	}
+	if err := s.checkClientFlags(); err != nil {
+		return err
 	}
 	if s.RootFS == "" || s.Etcd == "" {
 		return errors.New("-rootfs and -etcd are required; make bench-lab sets them")
@@ -152,8 +167,10 @@ func measureParts(ctx context.Context, s setup) error {
 			continue
 		}
 		m := measured{Date: time.Now().UTC().Truncate(time.Second), Machine: machine}
-		if m.Jobs, err = p.measure(c, ctx, s); err == nil {
-			err = s.record(p.name, m)
+		m.Jobs, err = p.measure(c, ctx, s)
+		hasRows := p.name == clientsPart && len(m.Jobs) > 0 // they say what has failed
+		if err == nil || hasRows {
+			err = errors.Join(err, s.record(p.name, m))
 		}
 		if err != nil {
 			failed = append(failed, fmt.Errorf("part %s: %w", p.name, err))

@@ -42,15 +42,14 @@ func (c *cluster) measureLarge(ctx context.Context, s setup) (jobs []job, err er
 		err = errors.Join(err, c.onAll("systemctl stop etcd-member"+forget+freshData, ""), os.Remove(s.snapshot()))
 	}()
 	// The snapshot, and on each host its copy and the restored data.
-	var disk syscall.Statfs_t
-	if need := 7.2 * 10e6 * float64(s.MB); syscall.Statfs(s.Lab, &disk) == nil && float64(disk.Bavail)*float64(disk.Bsize) < need {
-		return nil, fmt.Errorf("it needs %.0f GB in %s; make room there, or set TMPDIR or a smaller -mb", need/1e9, s.Lab)
+	if err := s.checkRoom(72 * s.MB); err != nil {
+		return nil, err
 	}
 	t.Rounds = s.rounds(1)
 	keys := historyKeys
 	t.After = func(ctx context.Context, _ *round) error { return c.allHave(ctx, keys) }
 	for _, mb := range []int{s.MB, 10 * s.MB} {
-		if err := errors.Join(t.Before(ctx), growSnapshot(s.snapshot(), keys, mb*keysPerMB)); err != nil {
+		if err := errors.Join(t.Before(ctx), growSnapshot(s.snapshot(), keys, mb*keysPerMB, numberedJSON)); err != nil {
 			return nil, err
 		}
 		keys, t.Title, t.Script = max(keys, mb*keysPerMB), "restore "+s.describeSnapshot()+" over little old data", ""
@@ -61,6 +60,15 @@ func (c *cluster) measureLarge(ctx context.Context, s setup) (jobs []job, err er
 		jobs = append(jobs, j)
 	}
 	return jobs, nil
+}
+
+// checkRoom returns an error if the lab's disk has less than so many MB free.
+func (s setup) checkRoom(mb int) error {
+	var disk syscall.Statfs_t
+	if syscall.Statfs(s.Lab, &disk) == nil && float64(disk.Bavail)*float64(disk.Bsize) < float64(mb)*1e6 {
+		return fmt.Errorf("it needs %.0f GB in %s; make room there, or set TMPDIR or a smaller size", float64(mb)/1e3, s.Lab)
+	}
+	return nil
 }
 
 func (s setup) snapshot() string { return filepath.Join(s.Lab, "snapshot.db") }

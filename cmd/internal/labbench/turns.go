@@ -16,9 +16,10 @@ import (
 type job struct {
 	Title    string
 	Line     line
-	Script   string `json:",omitempty"` // its file
-	Etcdplay []round
-	ByHand   []round `json:",omitempty"`
+	Script   string   `json:",omitempty"` // its file
+	Etcdplay []round  `json:",omitempty"`
+	ByHand   []round  `json:",omitempty"`
+	Noticed  *noticed `json:",omitempty"` // instead of rounds, in the part clients
 }
 
 // round is what was measured of doing a job once.

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// cacheState says whether the members' databases are in the page cache when a job begins.
+type cacheState string
+
+const (
+	cached  cacheState = "cached"
+	evicted cacheState = "evicted"
+)
+
+const databaseFile = "/var/lib/etcd/member/snap/db"
+
+// hostPath returns where this machine sees a file of a host.
+func (c *cluster) hostPath(n int, path string) string {
+	return filepath.Join(c.lab, strconv.Itoa(n), "root", path)
+}
+
+// setCache brings the database of each member that runs into the state.
+func (c *cluster) setCache(ctx context.Context, state cacheState) error {
+	unix.Sync() // a dirty page cannot be evicted
+	for n := 1; n <= 3; n++ {
+		pid, err := c.findEtcd(ctx, n)
+		if err == nil && pid != 0 {
+			err = setCacheOf(c.hostPath(n, databaseFile), pid, state)
+		}
+		if err != nil {
+			return fmt.Errorf("the database of member %d is not %s: %w", n, state, err)
+		}
+	}
+	return nil
+}
+
+// findEtcd returns the process of a host's member; 0 if there is none.
+func (c *cluster) findEtcd(ctx context.Context, n int) (int, error) {
+	namespace := fmt.Sprintf("etcdplay-%s-%d", filepath.Base(c.lab), n)
+	out, err := exec.CommandContext(ctx, "ip", "netns", "pids", namespace).Output()
+	for pid := range strings.FieldsSeq(string(out)) {
+		if readText("/proc/"+pid+"/comm") == "etcd\n" {
+			return strconv.Atoi(pid)
+		}
+	}
+	return 0, err
+}
+
+// setCacheOf changes the state of a database that the process has mapped, and verifies the result.
+func setCacheOf(path string, pid int, state cacheState) error {
+	db, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if state == cached {
+		_, err = io.Copy(io.Discard, db)
+	} else {
+		err = errors.Join(pageOut(pid), unix.Fadvise(int(db.Fd()), 0, 0, unix.FADV_DONTNEED))
+	}
+	if err != nil {
+		return err
+	}
+	percent, err := measureCached(db)
+	isReached := (state == cached && percent >= 90) || (state == evicted && percent <= 10)
+	if err == nil && !isReached {
+		return fmt.Errorf("%d %% of it are in the page cache", percent)
+	}
+	return err
+}
+
+// pageOut takes the pages of its database from an etcd, as a shortage of memory does. The kernel keeps a mapped page
+// in its cache whatever fadvise says.
+func pageOut(pid int) error {
+	const step = 256 << 20 // one call takes less than 2 GiB
+	process, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(process)
+	for line := range strings.Lines(readText(fmt.Sprintf("/proc/%d/maps", pid))) {
+		if !strings.HasSuffix(line, "/snap/db\n") {
+			continue
+		}
+		var start, end uintptr
+		if _, err := fmt.Sscanf(line, "%x-%x", &start, &end); err != nil {
+			return err
+		}
+		for ; start < end; start += step {
+			area := [2]uintptr{start, min(step, end-start)} // an iovec of the other process
+			_, _, errno := unix.Syscall6(unix.SYS_PROCESS_MADVISE, uintptr(process), uintptr(unsafe.Pointer(&area)), 1, unix.MADV_PAGEOUT, 0, 0)
+			if errno != 0 {
+				return fmt.Errorf("process_madvise: %w", errno)
+			}
+		}
+	}
+	return nil
+}
+
+// measureCached returns how many percent of a file are in the page cache.
+func measureCached(f *os.File) (int, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return 0, err
+	}
+	mapped, err := unix.Mmap(int(f.Fd()), 0, int(info.Size()), unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = unix.Munmap(mapped) }() // it fails only for memory that is not mapped
+	pages := make([]byte, (len(mapped)+os.Getpagesize()-1)/os.Getpagesize())
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)), uintptr(unsafe.Pointer(&pages[0])))
+	if errno != 0 {
+		return 0, fmt.Errorf("mincore: %w", errno)
+	}
+	resident := 0
+	for _, page := range pages {
+		resident += int(page & 1)
+	}
+	return 100 * resident / len(pages), nil
+}
