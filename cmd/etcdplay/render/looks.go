@@ -17,26 +17,35 @@ type Looks struct {
 	Screen *Screen
 	Doing  string // is shown as long as nothing takes long
 
-	mu       sync.Mutex
-	begun    time.Time // of the first Tick
-	observed []*live   // in the order of their start
+	mu    sync.Mutex
+	begun time.Time // of the first Tick
+	// tasks are being observed, in the order of their start. A slice would make the released type incomparable.
+	tasks *[]*live
+}
+
+func (l *Looks) listObserved() []*live {
+	if l.tasks == nil {
+		return nil
+	}
+	return *l.tasks
 }
 
 // Event notes an event of a plan that is being made.
 func (l *Looks) Event(ev runs.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	observed := l.listObserved()
 	if ev.Kind == runs.TaskStart {
-		l.observed = append(l.observed, &live{entry: ev.Entry, since: ev.Time, told: ev.Time})
+		l.tasks = new(append(observed, &live{entry: ev.Entry, since: ev.Time, told: ev.Time}))
 		return
 	}
-	i := slices.IndexFunc(l.observed, func(task *live) bool { return ev.Entry == nil || task.entry == ev.Entry })
+	i := slices.IndexFunc(observed, func(task *live) bool { return ev.Entry == nil || task.entry == ev.Entry })
 	switch {
 	case i < 0:
 	case ev.Kind == runs.TaskEnd:
-		l.observed = slices.Delete(l.observed, i, i+1)
+		l.tasks = new(slices.Delete(observed, i, i+1))
 	default:
-		l.observed[i].takeProgress(ev, l.Screen)
+		observed[i].takeProgress(ev, l.Screen)
 	}
 }
 
@@ -47,7 +56,8 @@ func (l *Looks) Tick(now time.Time) {
 	if l.begun.IsZero() {
 		l.begun = now
 	}
-	task, others := chooseShown(l.observed), len(l.observed)-1
+	observed := l.listObserved()
+	task, others := chooseShown(observed), len(observed)-1
 	isSlow := task != nil && now.Sub(task.since) >= quick
 	switch {
 	case isSlow && l.Screen.Live:
