@@ -132,7 +132,7 @@ func (n composeRunner) traits() Traits {
 		LogScript:    advice.Shell(n.service.Argv("logs", "--tail", "50", n.service.Name)...),
 		Files:        "the Compose files", SandboxLacks: "no Docker",
 		Unrehearsed: "It cannot show the edits of those files, a missing image, or the container's mounts and ports. A plan on the real hosts shows the edits.",
-		Usual:       map[string]engine.Usual{"masked": {Seconds: 2}, "unmasked": {Seconds: 1}, "started": {Seconds: 3, PerGiB: 1}, "restarted": {Seconds: 4, PerGiB: 1}},
+		Usual:       map[string]engine.Usual{"masked": {Seconds: 2}, "unmasked": {Seconds: 1}, "started": {Seconds: 3, PerGiB: loadPerGiB}, "restarted": {Seconds: 4, PerGiB: loadPerGiB}},
 		Notes: map[string]string{
 			"masked":    "removes the container, but not its volumes; an empty container takes its name, so that `compose up` fails meanwhile",
 			"restarted": "creates the container anew from the Compose file; other services are left alone",

@@ -151,7 +151,7 @@ func (podRunner) traits() Traits {
 		Files:     "the manifests", SandboxLacks: "no kubelet and no API servers",
 		Unrehearsed: "It cannot show how kubelet stops and starts the pods, its probes, a missing image, or what API servers do meanwhile. " +
 			"The real run takes longer: each stop of etcd also stops that node's API server, and kubelet can stall a start.",
-		Usual: map[string]engine.Usual{"masked": {Seconds: 6}, "stopped": {Seconds: 6}, "started": {Seconds: 8, PerGiB: 1}, "restarted": {Seconds: 22, PerGiB: 1}},
+		Usual: map[string]engine.Usual{"masked": {Seconds: 6}, "stopped": {Seconds: 6}, "started": {Seconds: 8, PerGiB: loadPerGiB}, "restarted": {Seconds: 22, PerGiB: loadPerGiB}},
 		Notes: map[string]string{"masked": stop, "stopped": stop, "started": start, "restarted": restart},
 	}
 }

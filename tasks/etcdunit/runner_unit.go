@@ -134,10 +134,13 @@ func (n unitRunner) DescribeUnmask(string) string {
 	return fmt.Sprintf("rm -f %s && systemctl unmask %s && systemctl daemon-reload", MaskPath(string(n)), n)
 }
 
+// loadPerGiB is the seconds in which a starting etcd reads a GiB of its database, and builds the index of its keys.
+const loadPerGiB = 5
+
 func (n unitRunner) traits() Traits {
 	return Traits{Kind: "a unit", Service: string(n), IsUnit: true, Usual: map[string]engine.Usual{
 		"masked": {Seconds: 0.7}, "unmasked": {Seconds: 0.9},
-		"started": {Seconds: 0.4, PerGiB: 1}, "restarted": {Seconds: 1.7, PerGiB: 1},
+		"started": {Seconds: 0.4, PerGiB: loadPerGiB}, "restarted": {Seconds: 1.7, PerGiB: loadPerGiB},
 	}}
 }
 

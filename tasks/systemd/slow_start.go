@@ -13,7 +13,7 @@ import (
 const (
 	// transferPerGiB is the seconds in which a new member receives and loads a GiB, with half of a gigabit link.
 	transferPerGiB = 20
-	// largeDatabase is the size from which the speed of the link, which no plan knows, decides the time of a start.
+	// largeDatabase is the size from which the speed of link, disk and processor, which no plan knows, decides the time of a start.
 	largeDatabase = 256 << 20
 )
 
@@ -24,8 +24,12 @@ func planSlowStart(p engine.Planning, a unitArgs, s unitState, planned *engine.P
 	}
 	bytes := capacity.LargestDatabase(p.World.Cluster.Members)
 	s.planLimit(p, a, bytes, planned)
-	if joinsInPlan(p) && s.phase() != starting && bytes > 0 {
-		planned.Usual = engine.Usual{Seconds: usualOfUnit(a).Seconds, PerGiB: transferPerGiB, Unsure: bytes >= largeDatabase}
+	usual := usualOfUnit(a)
+	switch {
+	case joinsInPlan(p) && s.phase() != starting && bytes > 0:
+		planned.Usual = engine.Usual{Seconds: usual.Seconds, PerGiB: transferPerGiB, Unsure: bytes >= largeDatabase}
+	case bytes >= largeDatabase: // all in Seconds, so that earlier runs on a faster host correct it
+		planned.Usual = engine.Usual{Seconds: usual.Seconds + usual.PerGiB*float64(bytes)/(1<<30), Unsure: true}
 	}
 }
 

@@ -42,3 +42,15 @@ func TestPlanOfSlowStart(t *testing.T) {
 		}
 	}
 }
+
+// TestEstimateOfRestart: a restart with 2 GiB was measured to take 12 s.
+func TestEstimateOfRestart(t *testing.T) {
+	for bytes, want := range map[int64]engine.Usual{1 << 20: {}, 2 << 30: {Seconds: 11.7, Unsure: true}} {
+		p := planning(&world.World{Cluster: world.Cluster{Members: []world.Member{{Name: "a", Host: "demo-etcd-2", Size: bytes}}}})
+		planned := engine.Planned{Needed: true}
+		planSlowStart(p, unitArgs{Unit: p.Cluster.Unit, State: "restarted"}, unitState{}, &planned)
+		if planned.Usual != want {
+			t.Errorf("%d bytes: got %+v, want %+v", bytes, planned.Usual, want)
+		}
+	}
+}
