@@ -5,8 +5,8 @@ playbook "defrag" {
 }
 
 headline {
-  text          = "${var.keep_revisions == null ? "" : "remove old revisions, and "}defragment ${length(local.order)} of ${length(task.space.members)} members, one at a time"
-  way_back      = var.keep_revisions == null ? "none is needed" : "none: removed revisions are gone"
+  text          = "${var.keep_revisions == null ? "" : "remove old revisions, and "}defragment ${length(local.order)} of ${length(task.space.members)} members, one at a time${var.offline ? ", each while it is stopped" : ""}"
+  way_back      = var.keep_revisions == null ? "none is needed${var.offline ? ": if its defragmentation fails, a member is started again" : ""}" : "none: removed revisions are gone"
   nothing_to_do = "each member has less than ${var.min_free} of unused space; --var min_free=0 defragments all members"
 }
 
@@ -27,6 +27,7 @@ variable "keep_revisions" {
   description = "First remove the history of all keys except this many revisions. Watches and reads of older revisions then fail. Default: the history stays. Kubernetes removes it by itself."
 }
 
+include "offline" {}
 include "restart/options" {}
 
 locals {
@@ -65,7 +66,7 @@ phase "survey" {
 
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || local.spare > 0 || length(local.order) == 0
-    error_message = "${local.too_few_voters}, so it is unavailable while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
+    error_message = "${local.too_few_voters}, so it is unavailable while a member is defragmented, which takes up to about 12 s for each GiB in use. To accept that, use --var allow_downtime=true."
   }
 }
 
@@ -84,6 +85,7 @@ phase "defragment" {
     with = {
       id             = each.value.id
       min_free       = var.keep_revisions == null ? "0" : var.min_free
+      offline        = var.offline
       allow_downtime = var.allow_downtime
       health_timeout = var.health_timeout
     }
@@ -95,9 +97,14 @@ output "freed" {
   description = "How much smaller each database file is now."
 }
 
+output "pause" {
+  value       = { for name, r in task.defragment : name => r.pause }
+  description = "How long each member served no clients."
+}
+
 output "stall" {
-  value       = { for name, r in task.defragment : name => r.stall }
-  description = "The longest time that a write had to wait during each defragmentation."
+  value       = var.offline ? null : { for name, r in task.defragment : name => r.stall }
+  description = "The longest time that a write had to wait during each defragmentation, which is that of a write to the member itself. Null with offline: a stopped member keeps no write waiting."
 }
 
 output "skipped" {

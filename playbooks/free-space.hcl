@@ -19,6 +19,7 @@ variable "min_free" {
   description = "After the cluster accepts writes again, also defragment the members that have at least this much unused space. Those whose database was nearly full are always defragmented."
 }
 
+include "offline" {}
 include "restart/options" {}
 
 locals {
@@ -60,7 +61,7 @@ phase "survey" {
 
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0
-    error_message = "${local.too_few_voters}, so it is unavailable while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
+    error_message = "${local.too_few_voters}, so it is unavailable while a member is defragmented, which takes up to about 12 s for each GiB in use. To accept that, use --var allow_downtime=true."
   }
 
   task "etcd_space" "before" {}
@@ -92,7 +93,12 @@ phase "free" {
     for_each = local.order
     when     = contains(local.full, each.value.id)
     source   = "defrag-member.hcl"
-    with     = { id = each.value.id, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
+    with = {
+      id             = each.value.id
+      offline        = var.offline
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
   }
 
   task "etcd_space" "room" {}
@@ -122,6 +128,7 @@ phase "finish" {
     with = {
       id             = each.value.id
       min_free       = contains(local.near, each.value.id) ? "0" : var.min_free
+      offline        = var.offline
       allow_downtime = var.allow_downtime
       health_timeout = var.health_timeout
     }
@@ -144,6 +151,14 @@ output "freed" {
     m.name => format_size(coalesce(task.defragment_full[m.name].freed, task.defragment[m.name].freed, 0))
   }
   description = "How much smaller each database file is now."
+}
+
+output "pause" {
+  value = {
+    for m in local.order :
+    m.name => coalesce(task.defragment_full[m.name].pause, task.defragment[m.name].pause, "unknown")
+  }
+  description = "How long each member served no clients."
 }
 
 output "size" {

@@ -32,6 +32,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/flags"
 	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/datamove"
+	"github.com/etcdplay/etcdplay/tasks/internal/defrag"
 	"github.com/etcdplay/etcdplay/tasks/internal/keys"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/internal/neighbour"
@@ -60,6 +61,7 @@ func Types() []*engine.Type {
 		flags.Types(),
 		configure.Types(),
 		datamove.Types(),
+		defrag.Types(),
 		program.Types(),
 		upgrade.Types(),
 		control.Types(),

@@ -21,18 +21,19 @@ import (
 )
 
 // defragmentTimeout is the default timeout. etcd copies the whole database in use, which
-// takes 1 s to 10 s for each GiB, and on a busy network disk much longer.
+// on a busy network disk takes much longer than pausePerGiB.
 const defragmentTimeout = 30 * time.Minute
 
 func defragmentType() *engine.Type {
 	return engine.Define(engine.Spec[DefragmentArgs, spaceState, DefragmentResults]{
 		Name: "etcd_defragment",
-		Doc: "Shrinks the database file of one member by releasing its unused space. The member serves no clients meanwhile, about 1 s to 10 s for each GiB in use, " +
-			"and much longer on a slow disk. It needs free disk space of about the size in use. Defragment one member at a time, the leader last.",
+		Doc: "Shrinks the database file of one member by releasing its unused space. The member serves no clients meanwhile, up to about 12 s for each GiB in use, " +
+			"and much longer on a slow disk. Its connections stay open, so its clients do not move to another member, and may lose leases. " +
+			"The plan estimates that pause, and warns if it is long. It needs free disk space of about the size in use. Defragment one member at a time, the leader last.",
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
-		Usual:        engine.Usual{Seconds: 0.1, PerGiB: 10},
+		Usual:        engine.Usual{Seconds: 0.1, PerGiB: pausePerGiB},
 		Retryable:    true,
 		Timeout:      defragmentTimeout,
 		Surveyed:     true,
@@ -41,7 +42,7 @@ func defragmentType() *engine.Type {
 		Check:        checkDefragment,
 		Observe:      connect.Observe(access.For, observeSpace),
 		Plan:         planDefragment,
-		Precheck:     access.PrecheckRoot[DefragmentArgs],
+		Precheck:     precheckDefragment,
 		Guard: func(_ string, a DefragmentArgs, _ spaceState, w *world.World) world.Verdict {
 			return w.Cluster.MayDefragment(memberlist.CanonicalID(a.ID), a.AllowDowntime != nil && *a.AllowDowntime)
 		},
@@ -77,7 +78,7 @@ type DefragmentResults struct {
 	After   int64  `play:"after" doc:"Size of its database now, in bytes."`
 	Freed   int64  `play:"freed" doc:"How much smaller it is now, in bytes."`
 	Took    string `play:"took" doc:"How long the member did not serve, such as \"3.402s\". Empty if the answer to the request was lost."`
-	Stall   string `play:"stall" doc:"The longest time that a write to another member had to wait meanwhile, such as \"12ms\"; the same as took if there is no other voter. Empty if the answer to the request was lost."`
+	Stall   string `play:"stall" doc:"The longest time that a write to another member had to wait meanwhile, such as \"12ms\"; the same as took if there is no other voter. The member's own clients wait as long as took. Empty if the answer to the request was lost."`
 }
 
 // spaceState is the space of a member's database.
@@ -141,17 +142,18 @@ func planDefragment(p engine.Planning, a DefragmentArgs, s spaceState) (engine.P
 	if m.Learner {
 		planned.Details = []engine.Detail{{Name: label, Value: "is a learner, and etcd up to 3.7 refuses to defragment a learner"}}
 	}
+	pause := describePause(s.InUse, c.Compacted)
 	switch {
 	case !known && least > 0:
-		planned.Summary = fmt.Sprintf("%s is defragmented if at least %s of its database are unused", label, *a.MinFree)
+		planned.Summary = fmt.Sprintf("%s is defragmented if at least %s of its database are unused; %s", label, *a.MinFree, pause)
 		planned.Unknown = append(planned.Unknown, "changed")
 		return planned, DefragmentResults{}
 	case !known:
-		planned.Summary = label + " is defragmented"
+		planned.Summary = label + " is defragmented; " + pause
 	case a.isSpared(s):
 		return engine.Planned{Summary: fmt.Sprintf("%s: %s, less than %s", label, unused, *a.MinFree)}, s.unchanged()
 	default:
-		planned.Summary = fmt.Sprintf("%s is defragmented: %s", label, unused)
+		planned.Summary = fmt.Sprintf("%s is defragmented: %s; %s", label, unused, pause)
 	}
 	return planned, DefragmentResults{Changed: true}
 }

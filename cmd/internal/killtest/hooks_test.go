@@ -40,6 +40,7 @@ var hookedPlaybooks = map[string]hooked{
 	"restart":   {args: []string{"restart-member", "--var", "member=demo-etcd-2"}, pairs: 1},
 	"restore":   {args: []string{"restore-v3", "--var", "even_if_healthy=true", "--var", "quarantine=true", "--confirm=replace the living cluster"}, prepare: saveSnapshot, pairs: 3},
 	"defrag":    {args: []string{"defrag", "--var", "min_free=0"}, pairs: 3},
+	"offline":   {args: []string{"defrag", "--var", "min_free=0", "--var", "offline=true"}, pairs: 3},
 	"remove":    {args: []string{"remove-member", "--var", "member=demo-etcd-2", "--var", "allow_no_tolerance=true"}, pairs: 1, removes: "demo-etcd-2"},
 	"rolling":   {args: []string{"rolling-restart"}, pairs: 3},
 	"reboot":    {args: []string{"rolling-reboot"}, pairs: 3},

@@ -73,6 +73,10 @@ func TestKillUpkeep(t *testing.T) {
 			s.args = append(s.args, "--var", "min_free=1MiB")
 			s.prepare, s.more = litter, unused
 		},
+		"defrag-offline": func(s *scenario) {
+			s.args = []string{"defrag", "--var", "min_free=1MiB", "--var", "offline=true"}
+			s.prepare, s.more = litter, unused
+		},
 		"free-space": func(s *scenario) {
 			s.args = append(s.args, "--var", "min_free=1MiB")
 			s.prepare = func(s *scenario) {

@@ -46,6 +46,7 @@ var jobs = []job{
 	{run: "rolling-reboot"},
 	{run: "move-data --var to=/var/lib/etcd-moved"},
 	{run: "defrag --var min_free=0"},
+	{run: "defrag --var min_free=0 --var offline=true"},
 	{run: "upgrade --var to=$V3_7", good: program, bad: broken, spoil: "exec sh broken.sh $V3_7"},
 	{run: "downgrade --var to=$V3_5", good: program, bad: broken, spoil: "exec sh broken.sh $V3_5"},
 	{run: "enable-tls --var ca_file=ca.pem", before: newCA, good: signed, bad: unfit, spoil: issueUnfit},
@@ -103,7 +104,13 @@ func TestFailuresHasAllPlaybooks(t *testing.T) {
 	}
 }
 
-func (j job) name() string { return strings.Fields(j.run)[0] }
+func (j job) name() string {
+	playbook := strings.Fields(j.run)[0]
+	if strings.Contains(j.run, "offline=true") {
+		return playbook + "-offline"
+	}
+	return playbook
+}
 
 func (j job) script(lines string) string {
 	if !strings.Contains(j.up, "--etcd") {

@@ -7,6 +7,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -148,6 +149,19 @@ func (h *Host) WhyUncontrolled() string {
 		return "/proc hides the processes of other users from the login user (hidepid), so etcd may still run outside " + h.cluster.Unit + "; connect as root or with become"
 	}
 	return ""
+}
+
+// WhyNoRestart is WhyUncontrolled, and also says if no unit runs etcd, or if only another program may stop it.
+func (h *Host) WhyNoRestart() string {
+	isPod := etcdunit.TraitsOf(h.cluster.Unit).IsManaged
+	manager := cmp.Or(h.Manager.Name, engine.ManagerOf(h.cluster.Unit))
+	switch {
+	case manager != "" && !isPod:
+		return manager + " runs etcd, so playbooks cannot stop it"
+	case h.NoUnit:
+		return h.cluster.Unit + " does not exist, so playbooks cannot stop etcd"
+	}
+	return h.WhyUncontrolled()
 }
 
 // Covers reports whether one of the listeners accepts what is sent to a URL. A name may be that of any address but

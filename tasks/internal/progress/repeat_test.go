@@ -1,4 +1,4 @@
-package snapfile
+package progress
 
 import (
 	"context"
@@ -11,7 +11,7 @@ func TestLastCallMayEnd(t *testing.T) {
 	for takes, wantCancelled := range map[time.Duration]bool{lastCallLasts / 2: false, time.Hour: true} {
 		synctest.Test(t, func(t *testing.T) {
 			cancelled := false
-			stop := callEvery(t.Context(), 2*time.Hour, func(ctx context.Context) {
+			stop := CallEvery(t.Context(), 2*time.Hour, func(ctx context.Context) {
 				select {
 				case <-time.After(takes):
 				case <-ctx.Done():
