@@ -4,7 +4,7 @@ playbook "backup" {
   description = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the backup destinations that the inventory names. Old backups are removed."
 }
 
-headline { text = "store a verified snapshot in ${join(", ", local.places[*].name)}${local.accepting}" }
+headline { text = "take a snapshot, and store it in ${join(", ", local.places[*].name)}${local.accepting}" }
 
 variable "node" {
   type        = host
@@ -32,6 +32,7 @@ locals {
   lack_files     = [for name, why in local.files_problems : name if why != "" && !task.store[name].has_files]
   files_problem  = join("; ", distinct(compact(values(local.files_problems))))
   lacks          = [for text in compact([task.save.warning]) : "WARNING: ${text}."]
+  unverified     = [for text in compact([task.trial.warning]) : "WARNING: the backup is not verified. ${text}"]
 }
 
 phase "snapshot" {
@@ -49,7 +50,11 @@ phase "snapshot" {
     prefer = var.node == null ? null : var.node.name
   }
 
-  task "etcd_snapshot_trial" "trial" { path = task.begin.snapshot }
+  # On a member's host without enough memory, an unverified backup is better than none.
+  task "etcd_snapshot_trial" "trial" {
+    path     = task.begin.snapshot
+    optional = true
+  }
 }
 
 phase "store" {
@@ -107,11 +112,16 @@ output "total_keys" {
   description = "The number of keys at that revision."
 }
 
+output "verified" {
+  value       = alltrue([for r in task.store : r.tried if r.status == "ok"])
+  description = "Whether the backup has passed a test restore."
+}
+
 output "warnings" {
-  value = distinct(concat(local.lacks, [
+  value = distinct(concat(local.lacks, local.unverified, [
     for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: `etcdplay plan restore-keys --cluster ${cluster.name} --var prefix=`" if r.warning != "" && r.warning != null
   ]))
-  description = "A warning if the backup is empty, is much smaller than the one before it, or lacks v2 keys."
+  description = "A warning if the backup is not verified, is empty, is much smaller than the one before it, or lacks v2 keys."
 }
 
 output "rebuild" {

@@ -51,7 +51,7 @@ func choose(all []Backup, name string, w wanted) (c choice, err error) {
 	}
 	at := w.pick(tried)
 	c, err = chooseNamed(all, tried[at].Name)
-	c.doubts = w.doubtsOn(tried, at)
+	c.doubts = append(w.doubtsOn(tried, at), w.doubtsOnUnverified(before, tried[at])...)
 	passed := ""
 	for _, b := range before {
 		if b.Name == tried[at].Name {

@@ -63,3 +63,14 @@ func TestChoose(t *testing.T) {
 		}
 	}
 }
+
+func TestChooseWarnsOfUnverified(t *testing.T) {
+	for revision, want := range map[int64]int{7: 0, 8: 1} {
+		unverified := stored("2026-12-24", "nas")
+		unverified.Trial, unverified.Revision = nil, revision
+		got, err := choose([]Backup{unverified, stored("2026-12-01", "nas")}, latest, wanted{now: unverified.Taken})
+		if err != nil || len(got.doubts) != want {
+			t.Errorf("revision %d: got %q, %v; want %d warnings", revision, got.doubts, err, want)
+		}
+	}
+}

@@ -87,3 +87,15 @@ func (w wanted) doubtsOn(tried []Backup, at int) (doubts []string) {
 	}
 	return doubts
 }
+
+// doubtsOnUnverified names the newest backup that was passed over only because it has had no test restore. The chosen
+// one may be weeks older, if the host that takes the backups has lacked memory since. all is sorted, newest first.
+func (w wanted) doubtsOnUnverified(all []Backup, chosen Backup) []string {
+	for _, b := range all {
+		isNewer := b.Taken.After(chosen.Taken) && b.Revision > chosen.Revision
+		if isNewer && b.State == Complete && b.Trial == nil && w.objection(b) == "" {
+			return []string{fmt.Sprintf("backup %s of %s is newer, but was not chosen because it is not verified; to use it, pass its name", b.Name, showTime(b.Taken))}
+		}
+	}
+	return nil
+}

@@ -75,6 +75,7 @@ var codes = []Code{
 	{"version-insecure", "This etcd version has known vulnerabilities that a later version fixes.", ""},
 	{"versions-differ", "Members run different etcd versions, as during an upgrade. Features of the newer version are off until all members run it.", ""},
 	{"backup-small", "The newest backup is empty, or has less than half of the keys of the one before it.", ""},
+	{"backup-unverified", "The newest backup has had no test restore. It is a warning if no verified backup is within the destination's max_age.", ""},
 	{"timer-missing", "A timer that was installed from this machine is no longer on its host, as after a reinstallation. Its playbook is not run.", ""},
 	{"timer-outdated", "A timer's copy of the inventory differs from yours in the members, the cluster ID, the backup destinations or the notifications. Either of the two may be outdated.", ""},
 	{"timer-off", "A timer of etcdplay is installed, but not active. Its playbook is not run.", ""},

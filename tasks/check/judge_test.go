@@ -551,6 +551,22 @@ func TestJudge(t *testing.T) {
 			},
 			want: "warning backup-old cluster", cause: "the members' etcd cannot read it", command: "etcdplay run backup",
 		},
+		"unverified backup": {
+			change: func(f *fixture) {
+				f.addBackups("offsite", time.Hour, nil)
+				f.Backups[0].Backups[0].Trial = nil
+			},
+			want: "warning backup-unverified cluster", cause: "The newest backup in offsite is not verified",
+		},
+		"unverified backup after a verified one": {
+			change: func(f *fixture) {
+				f.addBackups("offsite", time.Hour, nil)
+				newest := f.Backups[0].Backups[0]
+				newest.Name, newest.Taken, newest.Trial = "newest", now, nil
+				f.Backups[0].Backups = append(f.Backups[0].Backups, newest)
+			},
+			want: "note backup-unverified cluster",
+		},
 		"small backup": {
 			change: func(f *fixture) {
 				f.addBackups("offsite", time.Hour, nil)
@@ -637,7 +653,7 @@ func (f *fixture) leaderless(i int) {
 func (f *fixture) addBackups(place string, age time.Duration, err error) {
 	b := facts.NewDestination(backup.Contents{Place: engine.BackupPlace{Name: place, MaxAge: 26 * time.Hour}, Err: err})
 	if age > 0 {
-		b.Backups = []backup.Backup{{State: backup.Complete, Record: backup.Record{Taken: now.Add(-age)}}}
+		b.Backups = []backup.Backup{{State: backup.Complete, Record: backup.Record{Taken: now.Add(-age), Trial: &backup.Trial{}}}}
 	}
 	f.Backups = append(f.Backups, b)
 }

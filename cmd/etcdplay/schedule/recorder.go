@@ -43,7 +43,7 @@ func (r Recorder) command(flags ...string) []string {
 // service never gives up restarting. The recorder itself outlasts failures of the cluster and of the destinations.
 func (r Recorder) service() string {
 	j := r.Job
-	settings := replaceSettings(j.settings(j.Origin()), "Type=exec", "TimeoutStartSec=15min", "TimeoutStopSec=3min")
+	settings := replaceSettings(append(j.settings(j.Origin()), survivesKill), "Type=exec", "TimeoutStartSec=15min", "TimeoutStopSec=3min")
 	return fmt.Sprintf(`# Written by etcdplay schedule, which also changes and removes it.
 [Unit]
 Description=etcdplay record on cluster %s

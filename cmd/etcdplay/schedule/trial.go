@@ -23,7 +23,8 @@ unit=%[1]s-trial-$$ result=success
 	for _, command := range j.copyCommands() {
 		b.WriteString(advice.Shell(command...) + " || exit\n")
 	}
-	b.WriteString(`systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \` + "\n")
+	b.WriteString("has_policy=$(systemctl show --value -p DefaultOOMPolicy)\n")
+	b.WriteString(`systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" ${has_policy:+-p ` + survivesKill + `} \` + "\n")
 	for _, setting := range j.settings(InTrial) {
 		fmt.Fprintf(&b, "  -p %s \\\n", advice.Shell(setting))
 	}

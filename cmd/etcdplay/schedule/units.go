@@ -165,7 +165,7 @@ After=network-online.target
 	if j.Textfile != "" {
 		b.WriteString(j.formatMetrics("ExecStopPost", "backups.prom", j.Name()))
 	}
-	b.WriteString("\n" + formatSettings(j.settings(j.Origin())))
+	b.WriteString("\n" + formatSettings(append(j.settings(j.Origin()), survivesKill)))
 	return b.String()
 }
 
@@ -215,11 +215,16 @@ func (j Job) settings(origin string) []string {
 	return append(all, strings.Split(limits, "\n")...)
 }
 
+// survivesKill lets a run go on when the kernel has killed its test restore for memory. It is not one of the limits,
+// because systemd before 243 lacks it: that only warns of it in a unit file, but refuses it in systemd-run.
+const survivesKill = "OOMPolicy=continue"
+
+// limits leave the priority as it is, since a snapshot that is received slowly makes the member's database grow. A test
+// restore lowers its own, with setpriority.
 const limits = `StateDirectoryMode=0700
 TimeoutStartSec=8h
 TimeoutStopSec=15min
 KillMode=mixed
-Nice=10
 UMask=0077
 ProtectSystem=strict
 ProtectHome=yes
@@ -238,6 +243,7 @@ MemoryDenyWriteExecute=yes
 SystemCallArchitectures=native
 SystemCallFilter=@system-service
 SystemCallFilter=~@privileged @resources
+SystemCallFilter=setpriority
 SystemCallErrorNumber=EPERM`
 
 // hiddenFolders are those that the limits take away from the service, or replace by empty ones.

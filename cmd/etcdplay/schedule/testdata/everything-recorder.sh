@@ -47,7 +47,6 @@ end)
     -p TimeoutStartSec=8h \
     -p TimeoutStopSec=15min \
     -p KillMode=mixed \
-    -p Nice=10 \
     -p UMask=0077 \
     -p ProtectSystem=strict \
     -p ProtectHome=yes \
@@ -66,6 +65,7 @@ end)
     -p SystemCallArchitectures=native \
     -p SystemCallFilter=@system-service \
     -p 'SystemCallFilter=~@privileged @resources' \
+    -p SystemCallFilter=setpriority \
     -p SystemCallErrorNumber=EPERM \
     /opt/etcdplay-nightly-prod/etcdplay record /etc/etcdplay-nightly-prod/site/nightly.hcl --end --inventory=/etc/etcdplay-nightly-prod/inventory.hcl --cluster=prod '--var=note=it'\''s "50%" of $$HOME' || exit 3
   systemctl start "$refresher.service" 2>/dev/null # so that the metrics show the end

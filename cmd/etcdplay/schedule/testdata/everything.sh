@@ -1,7 +1,8 @@
 # Written by etcdplay schedule. It plans the playbook with the settings of etcdplay-nightly-prod.service.
 # With the argument run, it runs the playbook, and records the result as the service does.
 unit=etcdplay-nightly-prod-trial-$$ result=success
-systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
+has_policy=$(systemctl show --value -p DefaultOOMPolicy)
+systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" ${has_policy:+-p OOMPolicy=continue} \
   -p Type=oneshot \
   -p User=alice \
   -p 'Environment=HOME=/var/lib/etcdplay-nightly-prod XDG_STATE_HOME=/var/lib/etcdplay-nightly-prod ETCDPLAY_SCHEDULE=trial' \
@@ -11,7 +12,6 @@ systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
   -p TimeoutStartSec=8h \
   -p TimeoutStopSec=15min \
   -p KillMode=mixed \
-  -p Nice=10 \
   -p UMask=0077 \
   -p ProtectSystem=strict \
   -p ProtectHome=yes \
@@ -30,6 +30,7 @@ systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
   -p SystemCallArchitectures=native \
   -p SystemCallFilter=@system-service \
   -p 'SystemCallFilter=~@privileged @resources' \
+  -p SystemCallFilter=setpriority \
   -p SystemCallErrorNumber=EPERM \
   /opt/etcdplay-nightly-prod/etcdplay "${1:-plan}" ${1:+--yes} /etc/etcdplay-nightly-prod/site/nightly.hcl --inventory=/etc/etcdplay-nightly-prod/inventory.hcl --cluster=prod '--var=note=it'\''s "50%" of $$HOME' || result=exit-code
 [ -z "$1" ] || runuser -u alice -- sh -c "echo $result >/var/lib/etcdplay-nightly-prod/last-result"

@@ -1,7 +1,8 @@
 # Written by etcdplay schedule. It plans the playbook with the settings of etcdplay-backup-prod.service.
 # With the argument run, it runs the playbook, and records the result as the service does.
 unit=etcdplay-backup-prod-trial-$$ result=success
-systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
+has_policy=$(systemctl show --value -p DefaultOOMPolicy)
+systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" ${has_policy:+-p OOMPolicy=continue} \
   -p Type=oneshot \
   -p User=etcdplay \
   -p 'Environment=HOME=/var/lib/etcdplay-backup-prod XDG_STATE_HOME=/var/lib/etcdplay-backup-prod ETCDPLAY_SCHEDULE=trial' \
@@ -11,7 +12,6 @@ systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
   -p TimeoutStartSec=8h \
   -p TimeoutStopSec=15min \
   -p KillMode=mixed \
-  -p Nice=10 \
   -p UMask=0077 \
   -p ProtectSystem=strict \
   -p ProtectHome=yes \
@@ -30,6 +30,7 @@ systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
   -p SystemCallArchitectures=native \
   -p SystemCallFilter=@system-service \
   -p 'SystemCallFilter=~@privileged @resources' \
+  -p SystemCallFilter=setpriority \
   -p SystemCallErrorNumber=EPERM \
   /opt/etcdplay-backup-prod/etcdplay "${1:-plan}" ${1:+--yes} backup --inventory=/etc/etcdplay-backup-prod/inventory.hcl --cluster=prod || result=exit-code
 [ -z "$1" ] || runuser -u etcdplay -- sh -c "echo $result >/var/lib/etcdplay-backup-prod/last-result"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
@@ -45,7 +46,30 @@ func (j *judge) judgeBackups() {
 	if needsBackup && !j.servesDamage() { // else etcd has to be stopped, and a backup would lack keys
 		j.add(Warning, "backup-old", wholeCluster, old).show(j.newRemedy(LosesNothing, "backup"))
 	}
+	j.judgeVerification(old.ClusterID)
 	j.judgeRecording()
+}
+
+// judgeVerification finds the destinations whose newest backup has had no test restore. That is a warning once the
+// newest verified one is older than the destination allows, because a restore chooses that one.
+func (j *judge) judgeVerification(clusterID string) {
+	var found BackupUnverified
+	severity := Note
+	for _, d := range j.Backups {
+		own := backup.OfCluster(d.Backups, clusterID)
+		if newest := backup.NewestGood(own, j.Now); newest == nil || newest.Trial != nil {
+			continue
+		}
+		found.Destinations = append(found.Destinations, d.Name)
+		verified := backup.NewestGood(lists.Filter(own, func(b backup.Backup) bool { return b.Trial != nil }), j.Now)
+		isOverdue := verified == nil || j.Now.Sub(verified.Taken) > d.MaxAge
+		if d.MaxAge > 0 && isOverdue {
+			severity = Warning
+		}
+	}
+	if len(found.Destinations) > 0 {
+		j.add(severity, "backup-unverified", wholeCluster, found)
+	}
 }
 
 // firstBackupPatience is how long a recorder may need for the backup with which a range begins.

@@ -372,6 +372,8 @@ type (
 	BackupsUnread struct{ Why string }
 	// BackupSmall is much smaller than the backup before it.
 	BackupSmall struct{ Backup *backup.Backup }
+	// BackupUnverified names the destinations whose newest backup has had no test restore.
+	BackupUnverified struct{ Destinations []string }
 	// RecordingStopped has the newest range of each destination in which a continuous backup no longer grows.
 	RecordingStopped struct{ Ranges []backup.Range }
 	// RecordingUnusable has the newest range of each destination in which that has no backup to begin with.

@@ -40,6 +40,10 @@ func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 		return say("The newest "+p.Backup.SizeWarning()+".",
 			"If the keys were deleted by mistake, the playbook restore-keys brings them back; the larger backup is kept. "+
 				"Otherwise no action is needed: the warning clears after a week in which the cluster has keys.", w.etcdplay("backups")...)
+	case diagnose.BackupUnverified:
+		return say("The newest backup in "+prose.List(p.Destinations)+" is not verified, so a restore takes it only by its name.",
+			"On a member's host, a backup leaves out its test restore if the memory does not suffice; its run then warns of that. "+
+				"Free or add memory there, or take backups on a machine without a member.", w.etcdplay("backups")...)
 	case diagnose.RecordingStopped:
 		return say(w.describeStoppedRecording(p.Ranges)+" Later writes would be lost with the cluster, unless a backup has them.",
 			"Start the recorder, and read its log: it may be unable to reach the cluster or the destination. "+

@@ -3,10 +3,12 @@ package verify
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
@@ -28,7 +30,8 @@ func Trial() *engine.Type {
 		Name: "etcd_snapshot_trial",
 		Doc: "Verifies a snapshot with a test restore, before anything depends on it. It restores the snapshot into a temporary directory, starts a real etcd " +
 			"there, with its own token and on loopback only, reads revision, number of keys and HashKV, and removes the directory. " +
-			"The cluster is not affected. The result is written to PATH.trial.json next to the snapshot.",
+			"The cluster is not affected. The result is written to PATH.trial.json next to the snapshot. " +
+			"On a machine with a member, the test restore runs with a lower priority, and is the first process that the kernel kills for memory.",
 		Effect: engine.Change, Where: engine.Either, Independent: true, Timeout: progress.DataTimeout,
 		Usual: engine.Usual{Seconds: 0.75, PerGiB: 10},
 		Check: checkTrial, Observe: observeTrial, Plan: planTrial, Guard: guardTrial, Apply: applyTrial,
@@ -42,6 +45,7 @@ type trialArgs struct {
 	Scratch       *string `play:"scratch,abspath,nosecret" doc:"The temporary directory to restore into, which is removed afterwards. It must not exist." default:"one next to the snapshot"`
 	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck bool    `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory." default:"false"`
+	Optional      bool    `play:"optional" doc:"On a machine with a member, warn and leave the snapshot unverified if the memory does not suffice for both. Never set it for a snapshot that is about to be restored." default:"false"`
 }
 
 type trialResults struct {
@@ -50,9 +54,18 @@ type trialResults struct {
 	TotalKeys   int64  `play:"total_keys" doc:"The number of its keys."`
 	HashKV      string `play:"hash_kv" doc:"Its HashKV at that revision, hex. Every member restored from the snapshot has the same, unless the revision is raised."`
 	EtcdVersion string `play:"etcd_version" doc:"The version of the etcd that ran with the snapshot."`
+	Warning     string `play:"warning" doc:"With optional: why the snapshot was not verified, and what to do. The other results but path are then empty or zero. Empty if it was verified."`
 }
 
-// trialRequest is the request of the verb snapshot-trial.
+const (
+	trialVerb       = "snapshot-trial"
+	supervisingVerb = "snapshot-trial-supervised" // for a machine with a member
+
+	// codeMemory is the code of the error of a test restore that has lacked memory.
+	codeMemory = "memory"
+)
+
+// trialRequest is the request of both verbs.
 type trialRequest struct {
 	Snapshot      string `json:"snapshot"`
 	Run           string `json:"run"`
@@ -61,6 +74,8 @@ type trialRequest struct {
 	Etcd          string `json:"etcd"` // the program; "" for installedEtcd, else this program
 	Unhashed      bool   `json:"unhashed"`
 	ServerVersion string `json:"server_version"`
+	Members       int    `json:"members,omitempty"` // how many run on the machine
+	Optional      bool   `json:"optional,omitempty"`
 
 	Checked *dbfile.Contents `json:"checked,omitempty"` // of a snapshot that is known to be intact
 }
@@ -127,6 +142,9 @@ func planTrial(p engine.Planning, a trialArgs, s trialState) (engine.Planned, tr
 		Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + ": test-restore in a temporary directory",
 		Unknown: []string{"revision", "total_keys", "hash_kv", "etcd_version"},
 	}
+	if a.Optional || p.Unknown["optional"] {
+		planned.Unknown = append(planned.Unknown, "warning")
+	}
 	if p.Unknown["path"] {
 		planned.Unknown = append(planned.Unknown, "path")
 	}
@@ -155,7 +173,7 @@ func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) 
 	}
 	q := trialRequest{
 		Snapshot: a.Path, Run: h.RunID, Scratch: a.scratchDir(h.RunID), Own: a.Scratch == nil, Etcd: ptr.Or(a.Etcd, ""),
-		Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""),
+		Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""), Optional: a.Optional,
 	}
 	if s.Snapshot.Size >= memo.Large {
 		q.Checked = snapfile.FindChecked(ctx, h.Look, a.Path, a.SkipHashCheck)
@@ -163,20 +181,52 @@ func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) 
 	progress.Allow(h.Look, 4*s.Snapshot.Size) // it is checked, copied, loaded by etcd, and hashed
 	defer snapfile.RepeatStatus(ctx, h.Look, "testing %s", a.Path)()
 	defer snapfile.WatchGrowth(ctx, h.Look, path.Join(q.Scratch, trialData, ondisk.DatabaseFile), s.Snapshot.Size)()
-	var r snaprecord.Trial
+	r, err := sendTrial(ctx, h, q)
+	if answer, ok := errors.AsType[*onhost.Error](err); ok && answer.Code == codeMemory {
+		return reportNoMemory(h, a, answer.Text)
+	}
+	return reportTrial(r), snapfile.DefiniteIfAnswered(snapfile.AsDamaged(a.Path, err))
+}
+
+// sendTrial makes the test restore on the task's host, or on this machine.
+func sendTrial(ctx context.Context, h engine.Hands, q trialRequest) (r snaprecord.Trial, err error) {
 	if h.Host == nil {
-		err := onhost.Here(ctx, "snapshot-trial", q, &r)
-		return reportTrial(r), snapfile.DefiniteIfAnswered(snapfile.AsDamaged(a.Path, err))
+		q.Members = countMembersHere(ctx, h.Look)
+		err = onhost.Here(ctx, q.chooseVerb(), q, &r)
+		return r, err
 	}
 	t, err := onhost.Find(ctx, h.Host)
 	if err != nil {
-		return trialResults{}, engine.Definite(err)
+		return r, engine.Definite(err)
 	}
 	if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
-		return trialResults{}, engine.Definite(err)
+		return r, engine.Definite(err)
 	}
-	err = t.Do(ctx, h.Host, h.Progress, "snapshot-trial", q, &r)
-	return reportTrial(r), snapfile.DefiniteIfAnswered(snapfile.AsDamaged(a.Path, err))
+	q.Members = countMembersOn(ctx, h.Look, t.Host, t.Here)
+	err = t.Do(ctx, h.Host, h.Progress, q.chooseVerb(), q, &r)
+	return r, err
+}
+
+func (q trialRequest) chooseVerb() string {
+	if q.Members > 0 {
+		return supervisingVerb
+	}
+	return trialVerb
+}
+
+// reportNoMemory warns of an optional test restore that has lacked memory, and fails any other.
+func reportNoMemory(h engine.Hands, a trialArgs, why string) (trialResults, error) {
+	machine := "this machine"
+	if h.Host != nil {
+		machine = h.Host.Name()
+	}
+	why = "The test restore has to share " + machine + " with a member, and " + why + ". Free or add memory there"
+	if !a.Optional {
+		return trialResults{}, engine.Definite(fmt.Errorf("%s was not verified. %s, then resume the run", a.Path, why))
+	}
+	warning := why + ", or take backups on a machine without a member: " + advice.Inline("schedule", "backup", "--on", "HOST") + "."
+	h.Warn("The snapshot is not verified", warning)
+	return trialResults{Path: a.Path, Warning: warning}, nil
 }
 
 // checkTrialBinary refuses a launcher in place of the etcd that a task names, if it names one.
@@ -212,7 +262,7 @@ func verifyTrial(ctx context.Context, l engine.Look, a trialArgs, r trialResults
 	switch {
 	case err != nil:
 		return err
-	case s.Record == nil || s.results(a) != r:
+	case r.Warning == "" && (s.Record == nil || s.results(a) != r):
 		return fmt.Errorf("%s does not have the result of this test", snaprecord.TrialPath(a.Path))
 	case s.Scratch.Exists:
 		return fmt.Errorf("%s still exists", a.scratchDir(l.RunID))

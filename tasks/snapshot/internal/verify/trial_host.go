@@ -39,6 +39,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/restore"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/yield"
 )
 
 const (
@@ -50,6 +51,9 @@ const (
 // tryOnHost restores the snapshot into the scratch directory, runs an etcd with it and reads
 // its state. It removes the directory before it returns.
 func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r snaprecord.Trial, err error) {
+	if q.Members > 0 {
+		yield.Begin()
+	}
 	f, err := dbfile.Open(ctx, root, q.Snapshot, filepath.Dir(root.Path(q.Scratch)))
 	if err != nil {
 		return r, err
@@ -62,6 +66,9 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r snaprec
 		return r, err
 	}
 	if err := restore.CheckServerFits(c.Version, q.ServerVersion); err != nil {
+		return r, err
+	}
+	if err := checkMemory(yield.Here(), q, c); err != nil {
 		return r, err
 	}
 	dir := root.Path(q.Scratch)
@@ -160,10 +167,13 @@ const trialStarts = 3
 
 // run runs etcd with the restored data, and reads its state.
 func (s *trial) run(ctx context.Context, root onhost.Root, program string, patience time.Duration) (r snaprecord.Trial, err error) {
+	kills := yield.Here().CountKills()
 	for start := 1; ; start++ {
 		begun := time.Now()
 		r, err = s.runOnce(ctx, root, program, patience)
-		if err == nil || start == trialStarts || ctx.Err() != nil || time.Since(begun) >= patience {
+		isOver := ctx.Err() != nil || time.Since(begun) >= patience
+		lacksMemory := yield.Here().CountKills() > kills // another start would take it from others again
+		if err == nil || start == trialStarts || isOver || lacksMemory {
 			return r, err
 		}
 	}
@@ -376,6 +386,15 @@ func (s *trial) askEtcd(ctx context.Context, ended <-chan struct{}, patience tim
 		case <-time.After(trialHeartbeat * time.Millisecond):
 		}
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() { // the client would wait for an etcd that was killed
+		select {
+		case <-ended:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
 	h, err := cl.HashKV(ctx, s.client, 0)
 	if err != nil {
 		return r, err

@@ -18,7 +18,8 @@ import (
 func Verbs() []onhost.Verb {
 	return []onhost.Verb{
 		onhost.Define("snapshot-status", statusOf),
-		onhost.Define("snapshot-trial", tryOnHost),
+		onhost.Define(trialVerb, tryOnHost),
+		onhost.Define(supervisingVerb, superviseTrial),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("snapshot-practice-copy", copyForPractice),
 		onhost.Define("data-dir-trial", tryDataOnHost),
