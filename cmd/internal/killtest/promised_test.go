@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -22,7 +23,7 @@ func (s *scenario) checkPromise(point string) {
 	if !ofTask || !strings.HasPrefix(address, "task.") || len(journals) == 0 {
 		return
 	}
-	data, err := os.ReadFile(filepath.Join(filepath.Dir(journals[len(journals)-1]), "plan.json"))
+	data, err := os.ReadFile(filepath.Join(filepath.Dir(s.findNewest(journals)), "plan.json"))
 	if errors.Is(err, fs.ErrNotExist) { // an older release began the run
 		return
 	}
@@ -78,6 +79,18 @@ func (s *scenario) checkPromise(point string) {
 	if s.client != nil && strings.Contains(text, "may fail: ") {
 		s.checkPromisedMembers(text, facts, wrong)
 	}
+}
+
+// findNewest returns the file that was written last. The IDs of two runs that begin in one second have no order.
+func (s *scenario) findNewest(files []string) string {
+	writtenAt := func(file string) time.Time {
+		info, err := os.Stat(file)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		return info.ModTime()
+	}
+	return slices.MaxFunc(files, func(a, b string) int { return writtenAt(a).Compare(writtenAt(b)) })
 }
 
 // checkPromisedMembers compares the votes and the quorum of a cluster that should serve.
