@@ -90,7 +90,7 @@ func (f *fixture) addBreak(b sources.Break) {
 	f.addBackup(30)
 	b.ClusterID, b.Revision, b.Time = "c1", 30, now.Add(-time.Hour)
 	b.FoundRevision, b.Found = 1, now.Add(-time.Minute)
-	record := backup.Record{Name: "empty", ClusterID: "c1", Revision: 1, Taken: b.Found, Breaks: []sources.Break{b}}
+	record := backup.Record{Name: "empty", ClusterID: "c1", Revision: 1, Taken: b.Found, Breaks: []sources.Break{b}, Trial: &backup.Trial{}}
 	f.Backups[0].Backups = append(f.Backups[0].Backups, backup.Backup{State: backup.Complete, Record: record})
 }
 

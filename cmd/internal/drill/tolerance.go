@@ -8,7 +8,7 @@ import (
 
 // upkeep are the codes of warnings that say nothing about what happens if a member fails.
 var upkeep = append([]string{
-	"backup-old", "backup-small", "backups-unread", "database-fragmented", "even-voters", "initial-cluster-state-new", "no-compaction",
+	"backup-old", "backup-small", "backup-unverified", "backups-unread", "database-fragmented", "even-voters", "initial-cluster-state-new", "no-compaction",
 	"recording-stopped", "recording-unusable",
 	"data-ephemeral", // the lab uses a tmpfs as a disk that can be filled
 }, circumstances...)

@@ -8,7 +8,6 @@ import (
 	"path"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
@@ -224,7 +223,7 @@ func reportNoMemory(h engine.Hands, a trialArgs, why string) (trialResults, erro
 	if !a.Optional {
 		return trialResults{}, engine.Definite(fmt.Errorf("%s was not verified. %s, then resume the run", a.Path, why))
 	}
-	warning := why + ", or take backups on a machine without a member: " + advice.Inline("schedule", "backup", "--on", "HOST") + "."
+	warning := why + ", or take backups on a machine without a member."
 	h.Warn("The snapshot is not verified", warning)
 	return trialResults{Path: a.Path, Warning: warning}, nil
 }
