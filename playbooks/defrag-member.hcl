@@ -30,7 +30,7 @@ locals {
   stopped = length([for a in task.before_health.alarms : a if endswith(a, ": NOSPACE")]) > 0
   brief   = alltrue([for m in task.space.members : m.in_use < parse_size("256MiB") if m.id == var.id])
 
-  stops    = var.offline ? task.can_stop.status == "ok" : false
+  stops    = var.offline ? local.worth : false
   own_host = join("", [for m in task.before_health.members : m.host if m.id == var.id])
 }
 
@@ -54,12 +54,6 @@ phase "survey" {
   }
 
   task "etcd_space" "space" {}
-
-  # Refuses a member that could not be stopped, defragmented on its host, and started again.
-  task "etcd_defragment_check" "can_stop" {
-    when = var.offline && local.worth
-    id   = var.id
-  }
 }
 
 phase "defragment" {
@@ -91,6 +85,9 @@ phase "offline" {
   description = "Stop the member, defragment its database file, start it, and wait until it serves again."
   when        = local.stops
   on          = host[local.own_host]
+
+  # Refuses a member that could not be stopped, defragmented on its host, and started again.
+  task "etcd_defragment_check" "can_stop" { id = var.id }
 
   # Clients then do not have to wait for an election. Does nothing if another member is the leader.
   task "etcd_move_leader" "step_down" { from = var.id }
@@ -125,7 +122,10 @@ phase "offline" {
   }
 
   rescue {
-    task "systemd_journal" "why" { lines = 50 }
+    task "systemd_journal" "why" {
+      when  = task.stop.status != "skipped"
+      lines = 50
+    }
 
     task "systemd_unit" "start_again" {
       when    = task.stop.status != "skipped"

@@ -24,7 +24,7 @@ var subjects = []struct{ title, names string }{
 	{"Preparing hosts", "etcd_needs etcd_install"},
 	{"Steps of upgrades", "etcd_installed etcd_upgrade_check etcd_program_send etcd_program etcd_program_undo etcd_program_done etcd_downgrade"},
 	{"Steps of configure", "etcd_configure_undo etcd_configure_done"},
-	{"Steps of an offline defragmentation", "etcd_defragment_check etcd_defragment_file etcd_defragment_done"},
+	{"Steps of defrag", "etcd_defragment_check etcd_defragment_file etcd_defragment_done"},
 	{"Steps of move-data", "etcd_data_prepare etcd_data_move"},
 	{"Steps of renewals", "certificate_files certificate_trust certificate_stage certificate_handshakes certificate_switch certificate_authority"},
 	{"Steps of bootstrap", "etcd_host etcd_package etcd_peers etcd_peer_ports etcd_attempt etcd_srv etcd_discovery etcd_review"},

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // TestKillUpkeep kills the playbooks that are run on healthy clusters at some of their
@@ -74,8 +75,14 @@ func TestKillUpkeep(t *testing.T) {
 			s.prepare, s.more = litter, unused
 		},
 		"defrag-offline": func(s *scenario) {
-			s.args = []string{"defrag", "--var", "min_free=1MiB", "--var", "offline=true"}
-			s.prepare, s.more = litter, unused
+			s.args = []string{"defrag", "--var", "min_free=1MiB", "--var", "offline=true", "--var", "members=" + s.target}
+			s.prepare = func(s *scenario) {
+				litter(s)
+				s.lead(s.target)
+			}
+			s.more = func(s *scenario) []string {
+				return lists.Filter(unused(s), func(line string) bool { return strings.Contains(line, s.target) })
+			}
 		},
 		"free-space": func(s *scenario) {
 			s.args = append(s.args, "--var", "min_free=1MiB")

@@ -57,6 +57,7 @@ func TestContainers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := installContainers(t, name)
 			c.restartAll()
+			c.run("defrag", "offline=true", "min_free=0")
 			c.run("configure", "set=snapshot-count=54321")
 			if !c.loseMember() {
 				t.Fatal("the member was not replaced")

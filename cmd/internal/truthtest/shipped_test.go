@@ -25,7 +25,9 @@ func (g *generator) shippedPlaybook() playbook {
 		func() (string, []string) {
 			return "move-leader", pick(g, nil, []string{"to=" + member}, []string{"from=" + member})
 		},
-		func() (string, []string) { return "defrag", pick(g, nil, []string{"min_free=0"}) },
+		func() (string, []string) {
+			return "defrag", pick(g, nil, []string{"min_free=0"}, []string{"min_free=0", "offline=true"})
+		},
 		func() (string, []string) { return "free-space", nil },
 		func() (string, []string) {
 			return "snapshot-v3", pick(g, nil, []string{"try=false"}, []string{"node=" + member})

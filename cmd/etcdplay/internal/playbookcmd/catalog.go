@@ -30,6 +30,7 @@ etcdplay run prune-backups --var earlier=cdf818194e3a8c32`},
 		{name: "snapshot-v3", summary: "take one snapshot, and verify it", Example: `etcdplay run snapshot-v3
 etcdplay run snapshot-v3 --var to_controller=true --var backup_dir=/backup`},
 		{name: "defrag", summary: "return unused space of the databases to the disk", Example: `etcdplay run defrag
+etcdplay run defrag --var offline=true
 etcdplay run defrag --var keep_revisions=10000`},
 		{name: "configure", summary: "change settings of etcd on all members", Example: `etcdplay run configure --var set=quota-backend-bytes=8GiB,pre-vote=true
 etcdplay plan configure --detailed-exitcode`},
