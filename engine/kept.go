@@ -9,6 +9,10 @@ import (
 // command ends. It only saves time: a task does the same without it. The zero Kept is
 // ready for use by several goroutines; a nil one keeps nothing.
 type Kept struct {
+	// Command holds what outlasts this Kept, for a command of several runs such as repair. It is nil if this Kept is
+	// that of the whole command. It gets only findings, and nothing that must be closed.
+	Command *Kept
+
 	mu     sync.Mutex
 	things map[string]io.Closer
 }

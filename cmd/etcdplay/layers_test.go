@@ -108,7 +108,7 @@ var layers = []layer{
 	{path: "tasks/etcd/internal/access", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
 	{path: "tasks/etcd/internal/auth", ours: append([]string{"tasks/etcd/internal/access", "tasks/clientcert"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/etcd/internal/trust", ours: append([]string{"tasks/etcd/internal/access", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...)},
-	{path: "tasks/etcd", ours: append([]string{"tasks/etcd/", "tasks/internal/snapstream", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
+	{path: "tasks/etcd", ours: append([]string{"tasks/etcd/", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/internal/compose"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/conn/local", "engine/journal", "engine/world", "engine/signing", "engine/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
@@ -127,15 +127,15 @@ var layers = []layer{
 	{path: "tasks/internal/datamove", ours: append([]string{"tasks/configure", "tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/internal/defrag", ours: append([]string{"tasks/configure", "tasks/etcdunit", "tasks/internal/survey", "tasks/onhost", "engine/conn/local"}, tasksMay...), others: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	{path: "tasks/internal/keys", ours: append([]string{"engine/journal", "tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/internal/snapstream", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync", "golang.org/x/text"}, taskLibraries...)},
-	{path: "tasks/internal/keydiff", ours: []string{"engine/world", "tasks/internal", "tasks/internal/keyset"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
+	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync", "golang.org/x/text"}, taskLibraries...)},
+	{path: "tasks/internal/keydiff", ours: []string{"engine/world", "tasks/internal", "tasks/internal/heavy", "tasks/internal/keyset"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/internal/recorder", ours: append([]string{"engine/journal", "tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/oldcluster", ours: append([]string{"tasks/internal/provenance", "tasks/onhost"}, tasksMay...), others: []string{"github.com/zclconf/go-cty"}},
 	{path: "tasks/internal/v2data", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/onhost"}, tasksMay...), others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},
 	{path: "tasks/internal/binding", ours: []string{"engine", "engine/world", "tasks/etcd/memberlist", "tasks/internal"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
-	{path: "tasks/internal/snapstream", others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
+	{path: "tasks/internal/heavy", ours: []string{"engine", "engine/conn", "engine/size", "engine/world", "tasks/internal", "tasks/internal/keyset", "tasks/internal/progress", "tasks/onhost"}, others: []string{"go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/proto"}},
 	{path: "tasks/internal/survey", ours: []string{"engine", "engine/world", "tasks/etcd", "tasks/etcd2"}},
 	{path: "tasks/internal/segment", others: []string{"filippo.io/age", "github.com/klauspost/compress"}},
 	{path: "tasks/internal/packing", ours: []string{"engine", "tasks/internal"}, others: []string{"github.com/klauspost/compress"}},
@@ -245,7 +245,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/binding", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/keydiff", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data", "tasks/internal/oldcluster"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/binding", "tasks/internal/capacity", "tasks/internal/progress", "tasks/internal/route", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/etcdlog", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/internal/compaction", "tasks/etcd/memberlist", "tasks/internal/heavy", "tasks/internal/keydiff", "tasks/internal/keyset", "tasks/internal/segment", "tasks/internal/rebuild", "tasks/internal/v2data", "tasks/internal/oldcluster"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/prometheus/",

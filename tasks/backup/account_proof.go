@@ -5,19 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 	"github.com/etcdplay/etcdplay/tasks/internal/sources"
 )
@@ -91,22 +88,19 @@ func findMajority(answers []evidence) evidence {
 }
 
 // hasHashOf reports whether most voters have the HashKV of a backup's test restore at its revision. That needs no private
-// key. Another hash proves nothing, because each compaction changes it.
+// key. Another hash proves nothing, because each compaction changes it. A voter whose clients would notice is not asked.
 func hasHashOf(ctx context.Context, s *etcd.Session, b Backup) bool {
-	needed := progress.AtSlowRate(b.Snapshot.Size)
-	deadline, isLimited := ctx.Deadline()
-	if b.Trial == nil || (isLimited && time.Until(deadline) < needed) {
+	if b.Trial == nil {
 		return false
 	}
-	answers := lists.Map(listVoters(s), func(m world.Member) (found evidence) { // one at a time, because a hash delays clients
-		_ = s.SendTo(ctx, m.Endpoint, voterTimeout+needed, func(ctx context.Context, cc *grpc.ClientConn) error { // an error confirms nothing
-			answer, err := pb.NewMaintenanceClient(cc).HashKV(ctx, &pb.HashKVRequest{Revision: b.Revision})
-			if err == nil && fmt.Sprintf("%x", answer.Hash) == b.Trial.HashKV {
-				found = confirmed
-			}
-			return err
-		})
-		return found
+	answers := lists.Map(listVoters(s), func(m world.Member) evidence { // one at a time, because a hash delays clients
+		ctx, cancel := context.WithTimeout(ctx, 2*voterTimeout) // for the estimate, and for the hash
+		defer cancel()
+		answer, err := s.Heavy().HashIfQuick(ctx, s.Cluster, m, b.Revision)
+		if err != nil || fmt.Sprintf("%x", answer.Hash) != b.Trial.HashKV {
+			return inconclusive
+		}
+		return confirmed
 	})
 	return findMajority(answers) == confirmed
 }

@@ -86,9 +86,10 @@ func judge(f facts.Facts) Report {
 	d := diagnose.Judge(f)
 	slices.SortStableFunc(d.Findings, compareFindings)
 	w := wording.New(d)
+	keysTimedOut := slices.ContainsFunc(f.KeyComparisons, func(c facts.KeyComparison) bool { return c.TimedOut })
 	return Report{
 		Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
-		LeftOut: w.DescribeLeftOut(), mayCompareKeys: slices.ContainsFunc(f.KeyComparisons, func(c facts.KeyComparison) bool { return c.TimedOut }),
+		LeftOut: w.DescribeLeftOut(), mayCompareKeys: keysTimedOut || d.IsComparisonWorthFinishing(),
 		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
 		TimedOut: lists.Map(d.ListWorthRepeating(), func(n facts.NotRead) SlowReading {
 			return SlowReading{What: wording.NameReading(n), Advances: f.IsAdvancing(n)}

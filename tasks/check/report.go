@@ -39,7 +39,7 @@ type SlowReading struct {
 	Advances bool   // it was still making progress; only a repetition measures that
 }
 
-// HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of a member.
+// HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of the members.
 func (r Report) HasUnfinishedTrial() bool {
 	isUnfinished := func(h HostFacts) bool { return h.all != nil && h.all.Trial.Outcome == datatrial.Unfinished }
 	return r.maySalvage || r.mayCompareKeys || slices.ContainsFunc(r.Hosts, isUnfinished)

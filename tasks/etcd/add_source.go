@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 )
 
 // precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
@@ -32,7 +32,7 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 		if err != nil {
 			return err
 		}
-		h, err := acc.RecallHashes(ctx, staying)
+		h, err := heavyOf(acc).Recall(ctx, staying)
 		if errors.Is(err, context.Canceled) {
 			return err
 		}
@@ -46,12 +46,12 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 }
 
 // whyNotCompared says why a comparison that has ended with err is incomplete; "" if it is complete.
-func whyNotCompared(h *access.Hashes, err error, c world.Cluster) string {
+func whyNotCompared(h *heavy.Comparison, err error, c world.Cluster) string {
 	switch {
 	case err != nil:
 		return err.Error()
 	case len(h.Missing) > 0:
-		return h.Describe(c)
+		return describeComparison(h, c)
 	case !h.IsComparable():
 		return "the history was compacted during each attempt"
 	}
@@ -59,16 +59,16 @@ func whyNotCompared(h *access.Hashes, err error, c world.Cluster) string {
 }
 
 // judgeSource is Q21 by the hashes of the voters in c: the leader has the data that most of them have.
-func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
-	answered := access.Hashes{By: h.By}
-	if len(h.By) < 2 || answered.AllEqual() {
+func judgeSource(h *heavy.Comparison, c world.Cluster) world.Verdict {
+	if h.AreAnswersEqual() {
 		return world.Verdict{}
 	}
+	answered := heavy.Comparison{By: h.By}
 	odd := answered.Outliers()
 	q := world.Check{
 		ID: "Q21",
-		Text: fmt.Sprintf("%s have different data (HashKV at revision %d), and the new member could get the wrong data",
-			strings.Join(access.MemberLabels(c, h.ListAnswered()), " and "), h.Revision),
+		Text: fmt.Sprintf("%s have different data (%s), and the new member could get the wrong data",
+			joinLabels(c, h.ListAnswered(), " and "), h.DescribeMethod()),
 		Help: advice.Inline("check", "--hash") + " compares all members, shows the keys that differ, and prints the commands that help",
 	}
 	if odd == nil {
@@ -78,8 +78,8 @@ func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
 	if len(right) == 0 || slices.Contains(right, c.Leader) {
 		return world.Verdict{}
 	}
-	q.Text = fmt.Sprintf("the data of %s differs from the data of the other members (HashKV at revision %d), and the new member could receive the wrong data",
-		strings.Join(access.MemberLabels(c, odd), " and "), h.Revision)
+	q.Text = fmt.Sprintf("the data of %s differs from the data of the other members (%s), and the new member could receive the wrong data",
+		joinLabels(c, odd, " and "), h.DescribeMethod())
 	q.Help = "first move the leadership to one of the other members: " + c.AdviseLeader(*c.Member(right[0]))
 	return world.Verdict{Checks: []world.Check{q}}
 }

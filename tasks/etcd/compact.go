@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -257,7 +258,7 @@ func awaitCompactions(ctx context.Context, a *access.Cluster, revision int64) er
 	if !c.Known {
 		return access.UnheardError(c)
 	}
-	progress.Allow(a.Look, 2*access.LargestInUse(c)) // each member reads its revisions, and rewrites the pages
+	progress.Allow(a.Look, 2*heavy.LargestInUse(c.Members)) // each member reads its revisions, and rewrites the pages
 	errs := lists.MapParallel(otherVoters(c, ""), func(m world.Member) error {
 		return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 			err := awaitCompaction(ctx, a, m, revision)

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -40,9 +41,10 @@ func disarmType(settle time.Duration) *engine.Type {
 			c, err := surveyKnown(ctx, acc)
 			return alarmed{Alarms: alarmsOfKind(c, a.kind())}, err
 		}),
-		Plan:   planDisarm,
-		Apply:  connect.Apply(access.For, applyDisarm),
-		Longer: etcdunit.Longer,
+		Plan:     planDisarm,
+		Precheck: announceHashes,
+		Apply:    connect.Apply(access.For, applyDisarm),
+		Longer:   etcdunit.Longer,
 		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a DisarmArgs, s alarmed) (engine.Settlement, DisarmResults, error) {
 			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
 				left, err := listAlarms(ctx, acc, a.kind())
@@ -197,13 +199,32 @@ func askForAlarms(ctx context.Context, c *clientv3.Client, kind string) (all []*
 	return all, nil
 }
 
-// checkEqualData refuses unless all voters are known to have the same data.
-func checkEqualData(ctx context.Context, a *access.Cluster, c world.Cluster) error {
-	h, err := a.CompareHashes(ctx, c)
+// announceHashes warns if clients will notice checkEqualData.
+func announceHashes(ctx context.Context, l engine.Look, a DisarmArgs, w *world.World) error {
+	live := w.Cluster
+	if a.kind() != world.Corrupt || len(alarmsOfKind(live, world.Corrupt)) == 0 || l.Warn == nil {
+		return nil
+	}
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return err
 	}
-	check := world.Check{ID: "equal-data", Holds: h.AllEqual(), Text: "the members are not known to have the same data: " + h.Describe(c)}
+	if pause := heavyOf(acc).EstimatePause(ctx, live); pause > 0 {
+		l.Warn("Each member pauses while it computes a hash", fmt.Sprintf(
+			"The alarm CORRUPT is disarmed only if all voters have the same HashKV. One member after the other computes it, and answers no client meanwhile. "+
+				"That can take %s on a slow disk. Clients may lose their leases.", progress.FormatDuration(pause.Round(time.Second))))
+	}
+	return nil
+}
+
+// checkEqualData refuses unless all voters are known to have the same data. Equal keys do not suffice: etcd raises the
+// alarm by HashKV, which includes the history.
+func checkEqualData(ctx context.Context, a *access.Cluster, c world.Cluster) error {
+	h, err := heavyOf(a).CompareHashes(ctx, c)
+	if err != nil {
+		return err
+	}
+	check := world.Check{ID: "equal-data", Holds: h.AllEqual(), Text: "the members are not known to have the same data: " + describeComparison(h, c)}
 	var cures []string
 	for _, id := range h.Outliers() {
 		if m := c.Member(id); m != nil {

@@ -3,13 +3,11 @@ package etcd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
@@ -79,15 +77,6 @@ type Latency struct {
 	Count uint64        // how many were measured
 }
 
-// Comparison is the result of comparing the data of all voters.
-type Comparison struct {
-	Revision  int64
-	Equal     bool     // all that answered have the same data
-	Different []string // IDs of the members whose data differs from that of the majority; nil if there is no majority
-	Missing   []string // IDs of voters that did not answer
-	Denied    string   // the permission that the user lacks for it, and the remedy; else ""
-}
-
 // Examine surveys the cluster and asks all its members at once about themselves. It
 // compares their data if that is wanted, if they have raised the alarm CORRUPT, or if there
 // is little of it. The error is for credentials that cannot be read.
@@ -108,7 +97,6 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 		e.Certificates = readCertificates(ctx, a, certificateTimeout, a.Endpoints, peerURLs)
 		return e, nil
 	}
-	corrupt := slices.ContainsFunc(e.Cluster.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
 	var all sync.WaitGroup
 	version := e.Cluster.Version // of those that answer
 	if slices.ContainsFunc(e.Cluster.Members, func(m world.Member) bool { return m.Version == "" }) {
@@ -117,12 +105,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	all.Go(func() { e.SimpleTokens = access.HasSimpleTokens(ctx, l, e.Cluster) })
 	token, loggedIn := access.KeptToken(l).Read()
 	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
-	if compare || corrupt {
-		all.Go(func() { e.Data = compareDataInTime(ctx, a, e.Cluster) })
-	} else {
-		all.Go(func() { e.Data = compareLittleData(ctx, a, e.Cluster) })
-	}
-	all.Go(func() { e.Database = examineDatabase(ctx, a, e.Cluster, compare) })
+	all.Go(func() { e.Data, e.Database = examineData(ctx, a, e.Cluster, compare) })
 	e.Members = lists.MapParallel(e.Cluster.Members, func(m world.Member) MemberFacts { return examineMember(ctx, a, m) })
 	all.Go(func() { e.Leases = countLeases(ctx, a, e.Cluster, e.Members) })
 	e.History = examineHistory(ctx, a, e.Members)
@@ -230,63 +213,4 @@ func (f *MemberFacts) readMetrics(m metrics, clock clocks) {
 			}
 		}
 	}
-}
-
-// CompareData compares HashKV of the voters of an examined cluster, however large it is. The plans of the same command
-// use that comparison too. The result is nil if the credentials cannot be read, or if ctx is cancelled.
-func CompareData(ctx context.Context, l engine.Look, c world.Cluster) *Comparison {
-	a, err := access.New(l, Reach{Endpoints: lists.FlatMap(c.Members, access.URLsOf)})
-	if err != nil {
-		return nil // Examine has reported it
-	}
-	return compareDataInTime(ctx, a, c)
-}
-
-// compareData compares HashKV of the voters. It is nil if that was interrupted.
-func compareData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
-	h, err := a.ShareHashes(ctx, c)
-	if errors.Is(err, context.Canceled) {
-		return nil
-	}
-	h = h.KeepComparable() // compactions may have come between all tries
-	answered := access.Hashes{By: h.By}
-	found := &Comparison{Revision: h.Revision, Equal: len(h.By) == 0 || answered.AllEqual(), Different: h.Outliers(), Missing: h.Missing}
-	if errors.Is(err, conn.ErrNotPermitted) {
-		found.Denied = err.Error()
-	}
-	return found
-}
-
-// compareDataInTime is compareData within half of the time that ctx has left. A check needs the rest to examine the
-// hosts whose members are down.
-func compareDataInTime(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		return compareData(ctx, a, c)
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
-	defer cancel()
-	return compareData(ctx, a, c)
-}
-
-// A database of littleData bytes is hashed in some hundredths of a second.
-const (
-	littleData    = 16 << 20
-	littleTimeout = 3 * time.Second
-)
-
-// compareLittleData is compareData where that costs next to nothing. Nobody has asked for it, so the
-// result is nil unless it is a difference, or includes all voters that serve.
-func compareLittleData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
-	if c.Budget().Healthy < 2 || slices.ContainsFunc(c.Members, func(m world.Member) bool { return m.InUse > littleData }) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, littleTimeout)
-	defer cancel()
-	found := compareData(ctx, a, c)
-	serves := func(id string) bool { return c.Member(id).Health == world.Healthy }
-	if found != nil && found.Equal && slices.ContainsFunc(found.Missing, serves) {
-		return nil
-	}
-	return found
 }

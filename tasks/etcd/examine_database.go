@@ -1,23 +1,21 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
-	"github.com/etcdplay/etcdplay/tasks/internal/snapstream"
 )
 
 // DatabaseFacts is what a snapshot shows of a member that serves. A comparison with other members cannot show it if
@@ -36,7 +34,7 @@ const (
 	// snapshotTimeout is for a large database. A member that sends nothing is noticed earlier.
 	snapshotTimeout = 30 * time.Minute
 	// snapshotRate is the bytes per second that a member is expected to send at least. A snapshot that would not arrive
-	// in time is cancelled at once, since it only loads the leader.
+	// in time is not asked for, since it would only load the leader.
 	snapshotRate = 12 << 20
 )
 
@@ -60,7 +58,7 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	facts := DatabaseFacts{MemberID: leader.ID}
-	err := facts.read(ctx, &Session{Cluster: c, access: a}, leader.Endpoint, int64(timeout.Seconds()*snapshotRate))
+	err := facts.read(ctx, &Session{Cluster: c, access: a}, *leader, timeout)
 	if damage, ok := errors.AsType[*etcddb.Damage](err); ok && damage.Verdict == etcddb.Corrupt {
 		facts.Damage = damage.Reason
 	} else if err != nil && isWanted {
@@ -71,40 +69,42 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 	return facts
 }
 
-func (d *DatabaseFacts) read(ctx context.Context, s *Session, endpoint string, mostBytes int64) error {
+func (d *DatabaseFacts) read(ctx context.Context, s *Session, m world.Member, limit time.Duration) error {
+	if m.Size > int64(limit.Seconds()*snapshotRate) {
+		return fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash"))
+	}
 	f, err := keyset.CreateScratch()
 	if err != nil {
 		return err
 	}
 	defer f.Close() // it has no name, so this frees its space
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	room := measureRoom(f)
-	var size int64
-	err = s.SendTo(ctx, endpoint, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
-		return snapstream.Receive(s.AddLogin(ctx, cc), cc, f, func(done, total int64) {
-			size = done
-			switch {
-			case total > mostBytes:
-				cancel(fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash")))
-			case total > room:
-				cancel(errors.New("its snapshot would take more than half of the free space in TMPDIR"))
-			}
-		})
+	report := func(done, total int64) {
+		if total > littleData && s.access.Look.Say != nil {
+			s.access.Look.Say("reading the database of the leader, %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
+		}
+	}
+	quota := m.Quota
+	if quota == 0 && m.InUse > heavy.Tiny { // else the snapshot takes only a moment
+		quota = readQuota(ctx, s.access, m)
+	}
+	var received int64
+	err = s.SendTo(ctx, m.Endpoint, limit, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+		received, err = heavy.ReceiveScratch(s.AddLogin(ctx, cc), cc, quota, f, report)
+		return err
 	})
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+		return err
 	}
-	db, err := etcddb.Open(f, size, "the snapshot")
+	db, err := etcddb.Open(f, received, "the snapshot")
 	if err != nil {
 		return err
 	}
-	report, err := db.Check(ctx, io.Discard, func(etcddb.Row) error { return nil })
+	checked, err := db.Check(ctx, io.Discard, func(etcddb.Row) error { return nil })
 	if err != nil {
 		return err
 	}
-	d.Missing = report.Missing
-	return d.compareIndexes(ctx, s, endpoint, report.Applied)
+	d.Missing = checked.Missing
+	return d.compareIndexes(ctx, s, m.Endpoint, checked.Applied)
 }
 
 // compareIndexes asks the member again only if its database seems to be ahead of the survey, as it is after any write.
@@ -117,11 +117,4 @@ func (d *DatabaseFacts) compareIndexes(ctx context.Context, s *Session, endpoint
 		d.Applied, d.Committed = applied, status.RaftIndex
 	}
 	return err
-}
-
-// measureRoom returns half of the free space beside a file, since a check may run on the disk of a member.
-func measureRoom(f *os.File) int64 {
-	var disk syscall.Statfs_t
-	_ = syscall.Fstatfs(int(f.Fd()), &disk) // after an error, there is no room
-	return int64(disk.Bavail) * int64(disk.Bsize) / 2
 }

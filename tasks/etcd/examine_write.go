@@ -5,12 +5,9 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
@@ -65,9 +62,6 @@ func SeekWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (la
 	return lacks, isBehind, err
 }
 
-// sumPageTimeout limits each request of SumKeys, whose number grows with the database.
-const sumPageTimeout = time.Minute
-
 // SumKeys reads all keys that the member at the endpoint had at a revision. It returns the sum of their CRC-32, each
 // encoded as in a database, with its value and revisions.
 func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64) (sum uint32, err error) {
@@ -75,20 +69,5 @@ func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64
 	if err != nil {
 		return 0, err
 	}
-	for from, page := "\x00", (&clientv3.GetResponse{More: true}); page.More; {
-		limited, cancel := context.WithTimeout(ctx, sumPageTimeout)
-		err := a.ReadFrom(limited, endpoint, func(c *access.Client) (err error) {
-			page, err = c.Get(c.RequestCtx, from, clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithLimit(1000))
-			return err
-		})
-		cancel()
-		if err != nil {
-			return 0, err
-		}
-		for _, kv := range page.Kvs {
-			stored, _ := proto.Marshal(kv) // it was just decoded
-			sum, from = sum+crc32.ChecksumIEEE(stored), string(kv.Key)+"\x00"
-		}
-	}
-	return sum, nil
+	return heavyOf(a).SumKeys(ctx, endpoint, revision)
 }

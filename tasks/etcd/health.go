@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 )
 
 func healthType() *engine.Type {
@@ -77,7 +78,7 @@ func healthType() *engine.Type {
 // HealthArgs is the arguments of etcd_health.
 type HealthArgs struct {
 	Require *string `play:"require" enum:"all quorum none" default:"none" doc:"Which members have to be healthy. If they are not, the task fails."`
-	Hash    *bool   `play:"hash" default:"false" doc:"Also compare HashKV of all voters at one revision. This reads the whole key space of each."`
+	Hash    *bool   `play:"hash" default:"false" doc:"Also compare the data of all voters: by HashKV if clients would not notice that, and else by reading the current keys of each. A command does not repeat an equal comparison unless a member was added or restarted."`
 
 	WaitFor     *string        `play:"wait_for" enum:"healthy serving" default:"nothing" doc:"Ask again until the members are healthy, or until they serve and have caught up, whatever their alarms. With hash, they also need the same data. The task fails at its timeout, or as soon as waiting cannot help."`
 	Members     []string       `play:"members" default:"all" doc:"With serving: the members to wait for, by ID or by the name of their host. With healthy: all members that the cluster has to have."`
@@ -107,9 +108,9 @@ type HealthResults struct {
 	Version   string   `play:"version" doc:"The version of the cluster, such as \"3.6.0\", on which the members have agreed. It follows some seconds after the last member runs a new minor version."`
 	Downgrade string   `play:"downgrade" doc:"The minor version to which a downgrade is enabled, such as \"3.5\"; empty if there is none. Only members from 3.6 on report it."`
 	Lag       uint64   `play:"lag" doc:"How many Raft entries the slowest answering member is behind the leader."`
-	Revision  int64    `play:"revision" doc:"The revision at which HashKV was compared; without hash, the highest revision of any member."`
-	HashEqual *bool    `play:"hash_equal" doc:"Whether all voters have the same HashKV; null without hash."`
-	Agreeing  []string `play:"agreeing" doc:"With hash: the IDs of the voters that have the majority HashKV. Only voters that returned a hash and have lost no writes are counted."`
+	Revision  int64    `play:"revision" doc:"The revision at which the comparison began; without hash, the highest revision of any member."`
+	HashEqual *bool    `play:"hash_equal" doc:"Whether all voters have the same data; null without hash."`
+	Agreeing  []string `play:"agreeing" doc:"With hash: the IDs of the voters that have the data of the majority. Only voters that were compared and have lost no writes are counted."`
 
 	ClusterID string         `play:"cluster_id" doc:"The cluster's ID, hex."`
 	Members   []MemberHealth `play:"members" doc:"Every member with its ID, because two can have the same name. A member that serves counts for the quorum even if it is not healthy."`
@@ -131,7 +132,7 @@ type MemberHealth struct {
 // healthState is what etcd_health observes.
 type healthState struct {
 	Cluster world.Cluster
-	Hashes  *access.Hashes
+	Hashes  *heavy.Comparison
 }
 
 // predictedHealth is the state after the planned changes, once etcd has adapted the version of the
@@ -159,7 +160,7 @@ func observeHealth(ctx context.Context, acc *access.Cluster, a HealthArgs) (_ he
 	}
 	s.Cluster.Version = acc.ReadClusterVersion(ctx, s.Cluster)
 	if a.hash() && !a.postponesHash(acc.Look, s) {
-		if s.Hashes, err = acc.CompareHashes(ctx, s.Cluster); err != nil {
+		if s.Hashes, err = heavyOf(acc).Compare(ctx, s.Cluster); err != nil {
 			return healthState{}, err
 		}
 	}
@@ -246,7 +247,7 @@ func healthSummary(s healthState) string {
 		text += "; versions " + strings.Join(r.Versions, ", ")
 	}
 	if s.Hashes != nil {
-		text += "; " + s.Hashes.Describe(s.Cluster)
+		text += "; " + describeComparison(s.Hashes, s.Cluster)
 	}
 	return text
 }

@@ -90,6 +90,8 @@ var usedMetrics = []string{
 	"etcd_server_proposals_",
 	"etcd_server_quota_backend_bytes",
 	"etcd_server_slow_apply_total",
+	"go_memstats_heap_released_bytes",
+	"go_memstats_sys_bytes",
 	"grpc_server_started_total",
 	"process_cpu_seconds_total",
 	"process_resident_memory_bytes",
@@ -106,7 +108,8 @@ func parseMetrics(text io.Reader) (metrics, error) {
 		if comment, ok := bytes.CutPrefix(line, []byte("# ")); ok { // its first word is HELP or TYPE
 			_, name, _ = bytes.Cut(comment, []byte(" "))
 		}
-		if slices.ContainsFunc(usedMetrics, func(u string) bool { return bytes.HasPrefix(name, []byte(u)) }) {
+		isUsed := slices.ContainsFunc(usedMetrics, func(u string) bool { return bytes.HasPrefix(name, []byte(u)) })
+		if isUsed || bytes.Contains(line, []byte(hashLabel)) {
 			used.Write(line)
 			used.WriteByte('\n')
 		}
@@ -128,7 +131,10 @@ func (m metrics) value(name string) float64 {
 	if family == nil || len(family.Metric) == 0 {
 		return 0
 	}
-	one := family.Metric[0]
+	return valueOf(family.Metric[0])
+}
+
+func valueOf(one *dto.Metric) float64 {
 	return one.GetGauge().GetValue() + one.GetCounter().GetValue() + one.GetUntyped().GetValue()
 }
 

@@ -71,12 +71,12 @@ func findProblems(s healthState) []problem {
 		odd := s.Hashes.Outliers()
 		for _, id := range odd {
 			if m := c.Member(id); m != nil && m.Lacks == 0 {
-				all = append(all, problem{c.UniqueLabel(*m), fmt.Sprintf("has different data from the other members (HashKV at revision %d)", s.Hashes.Revision), adviseReplacement(c, *m, true)})
+				all = append(all, problem{c.UniqueLabel(*m), fmt.Sprintf("has different data from the other members (%s)", s.Hashes.DescribeMethod()), adviseReplacement(c, *m, true)})
 			}
 		}
 		if len(odd) == 0 && len(s.Hashes.Missing) == 0 {
 			all = append(all, problem{
-				"the members", fmt.Sprintf("have different data (HashKV at revision %d), and no majority has the same data", s.Hashes.Revision),
+				"the members", fmt.Sprintf("have different data (%s), and no majority has the same data", s.Hashes.DescribeMethod()),
 				"stop all writes; choose the member with the right data, then replace the others (" + advice.Run("replace-member", "failed=HOST", "even_if_healthy=true") + ") or restore its snapshot (restore-v3)",
 			})
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/keydiff"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
@@ -46,7 +47,7 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 	model.Members = append([]world.Member{leaving}, staying...)
 	isOutvoted := false
 	if leaving.Lacks == 0 {
-		h, _ := acc.RecallHashes(ctx, model) // the hashes that came count, even if others did not
+		h, _ := heavyOf(acc).Recall(ctx, model) // the hashes that came count, even if others did not
 		if !h.StandsAlone(id) {
 			return engine.Loss{}
 		}
@@ -56,7 +57,7 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 			staying = lists.Filter(staying, func(other world.Member) bool { return slices.Contains(agreeing, other.ID) })
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+progress.AtSlowRate(4*access.LargestInUse(model)))
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+progress.AtSlowRate(4*heavy.LargestInUse(model.Members)))
 	defer cancel()
 	d := keydiff.CompareMembers(ctx, &Session{Cluster: model, access: acc}, leaving, staying[0])
 	if d.Relate(isOutvoted).Covers() {

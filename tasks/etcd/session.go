@@ -59,10 +59,9 @@ func (s *Session) ReadSpace(ctx context.Context) []MemberSpace {
 	return readSpace(ctx, s.access, s.Cluster)
 }
 
-// CompareData compares the voters' HashKV, one member at a time. The result is nil if that was interrupted.
+// CompareData compares the data of the voters, in a way that clients do not notice. The result is nil if that was interrupted.
 func (s *Session) CompareData(ctx context.Context) *Comparison {
-	s.access.HashesOneByOne = true
-	return compareData(ctx, s.access, s.Cluster)
+	return newComparison(s.Heavy().Compare(ctx, s.Cluster))
 }
 
 // sessionTries is how often a request is sent. With a second between them, the tries outlast an election.

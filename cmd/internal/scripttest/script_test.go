@@ -50,6 +50,12 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	shrink HOST BYTES     has the disk of a host say that it has no more free space
 //	writer start          has clients use all members all the time, until writer stop
 //	writer stop           prints how they were served, and judges it: see package load
+//	fill COUNT BYTES      writes so many keys with values of that size, quickly
+//	churn                 has a client overwrite keys with 2 MB/s and compact them, until the script ends
+//	hold KEY TTL          has a client keep a key alive with a lease, until the script ends
+//	throttle HOST PERCENT lets the etcd of a host run only for that share of the time, until the script ends
+//	hashes                prints how many hashes each member has computed since its start
+//	grows FILES BYTES     waits until a file that matches the pattern has at least that size
 //	holdings FROM TO      writes what an answer of etcdctl get -w json holds
 //	swell FROM TO GIB     makes a large snapshot of a small one
 //	layout NAME [ETCD]    makes a sandbox with etcd installed as testdata/layouts/NAME has it; -spares=N comes first
@@ -100,6 +106,7 @@ func commands() map[string]script.Command {
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
 		"clients": clientsCommand, "reboot": rebootCommand, "segments": segmentsCommand,
+		"fill": fill, "churn": churn, "hold": hold, "throttle": throttle, "hashes": printHashes, "grows": awaitGrowth,
 	})
 	return all
 }

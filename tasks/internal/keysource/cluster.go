@@ -1,13 +1,10 @@
 package keysource
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
-	"math"
-	"slices"
 	"sort"
 	"time"
 
@@ -16,25 +13,16 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
 // RequestTimeout limits one try of a request to the live cluster.
 const RequestTimeout = 20 * time.Second
-
-const (
-	pageBytes = 4 << 20 // the aim for one answer
-	pageKeys  = 10000
-	// mostCounted is how many keys a requested range should have at most. etcd counts all of them for each page,
-	// and lets no write pass meanwhile.
-	mostCounted = 50000
-)
 
 // ErrNotInHistory says that the live cluster does not have a revision, usually because of a compaction.
 var ErrNotInHistory = errors.New("not in the cluster's history")
@@ -45,28 +33,21 @@ type Cluster struct {
 	Pattern keyset.Pattern
 }
 
-// endOfKeys is the end of a range that has no limit.
-const endOfKeys = "\x00"
-
 // findRange returns the pattern's prefix as a range of etcd, which has no empty key.
 func (c *Cluster) findRange() (first, end []byte) {
 	prefix := c.Pattern.Prefix()
 	switch {
 	case len(prefix) == 0:
-		return []byte{0}, []byte(endOfKeys)
+		return []byte(heavy.EveryKey), []byte(heavy.EveryKey)
 	case c.Pattern.IsExact():
 		return prefix, nil
 	}
 	return prefix, []byte(clientv3.GetPrefixRangeEnd(string(prefix)))
 }
 
-func (c *Cluster) readRange(ctx context.Context, q *pb.RangeRequest) (answer *pb.RangeResponse, err error) {
-	most := 8 * pageBytes
-	if q.Limit == 1 {
-		most = math.MaxInt32
-	}
+func (c *Cluster) readRange(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (answer *pb.RangeResponse, err error) {
 	err = c.Send(ctx, RequestTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
-		answer, err = pb.NewKVClient(cc).Range(ctx, q, grpc.MaxCallRecvMsgSize(most))
+		answer, err = pb.NewKVClient(cc).Range(ctx, q, options...)
 		return err
 	})
 	return answer, ExplainDenial(err, "read "+c.describeRange())
@@ -96,92 +77,19 @@ func ExplainDenial(err error, what string) error {
 // so no compaction can interrupt.
 func (c *Cluster) ReadKeys(ctx context.Context, revision int64) iter.Seq2[keyset.Key, error] {
 	return keyset.Stream(func(yield func(keyset.Key) bool) error {
-		p := newPager(c.findRange())
-		for more := true; more; {
-			q := p.makeRequest(revision)
-			page, err := c.readRange(ctx, q)
+		first, end := c.findRange()
+		for kv, err := range heavy.ReadKeys(ctx, c.readRange, first, end, revision) {
 			switch {
-			case status.Code(err) == codes.ResourceExhausted && p.limit > 1:
-				p.limit = 1
-				continue
 			case errors.Is(err, rpctypes.ErrCompacted):
 				return engine.Tag(fmt.Errorf("the cluster has compacted revision %d while it was being read. Try again, or use a backup", revision), ErrNotInHistory)
 			case err != nil:
 				return err
+			case c.Pattern.Matches(kv.Key) && !yield(convertKey(kv)):
+				return nil
 			}
-			for _, kv := range page.Kvs {
-				if c.Pattern.Matches(kv.Key) && !yield(convertKey(kv)) {
-					return nil
-				}
-			}
-			more = p.advance(q, page)
 		}
 		return nil
 	})
-}
-
-// pager chooses the requests that read a range. Where the range has many keys, it asks only for those that begin with
-// the same depth bytes as the next key.
-type pager struct {
-	next, end []byte
-	limit     int64
-	depth     int // zero for the whole rest
-	misses    int // ranges in a row that had few keys
-}
-
-// newPager begins with a small page, since the size of the values is not known yet.
-func newPager(first, end []byte) *pager { return &pager{next: first, end: end, limit: 16} }
-
-func (p *pager) makeRequest(revision int64) *pb.RangeRequest {
-	q := &pb.RangeRequest{Key: p.next, RangeEnd: p.end, Revision: revision, Limit: p.limit}
-	if p.depth == 0 {
-		return q
-	}
-	nearer := []byte(clientv3.GetPrefixRangeEnd(string(p.next[:min(p.depth, len(p.next))])))
-	isNearer := string(p.end) == endOfKeys || bytes.Compare(nearer, p.end) < 0
-	if string(nearer) != endOfKeys && isNearer {
-		q.RangeEnd = nearer
-	}
-	return q
-}
-
-// advance reports whether there may be further keys.
-func (p *pager) advance(q *pb.RangeRequest, page *pb.RangeResponse) bool {
-	if !page.More {
-		p.next = q.RangeEnd
-		if page.Count < pageKeys/10 {
-			p.widen()
-		} else {
-			p.misses = 0
-		}
-		return !bytes.Equal(q.RangeEnd, p.end)
-	}
-	first, last := page.Kvs[0].Key, page.Kvs[len(page.Kvs)-1].Key
-	var size int64
-	for _, kv := range page.Kvs {
-		size += int64(len(kv.Key) + len(kv.Value))
-	}
-	p.next, p.misses = slices.Concat(last, []byte{0}), 0
-	p.limit = min(1+p.limit*pageBytes/size, 4*p.limit, pageKeys)
-	if page.Count > mostCounted {
-		p.depth = max(p.depth+1, len(keyset.CommonPrefix(first, last)))
-	}
-	return true
-}
-
-// widen follows a range with few keys. It tries the neighbouring range before a wider one, and takes larger steps only
-// after many misses: a small range costs one round trip, but one that is too wide stalls writes.
-func (p *pager) widen() {
-	const carefulMisses = 8
-	p.misses++
-	step := 0
-	switch {
-	case p.misses > carefulMisses:
-		step = p.misses - carefulMisses
-	case p.misses%2 == 0:
-		step = 1
-	}
-	p.depth = max(0, min(p.depth, len(p.next))-step)
 }
 
 func convertKey(kv *mvccpb.KeyValue) keyset.Key {

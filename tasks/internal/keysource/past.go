@@ -16,8 +16,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
-	"github.com/etcdplay/etcdplay/tasks/internal/snapstream"
 )
 
 // etcd has two ways to give out its history. A watch makes the member read all revisions since the watch's first,
@@ -66,16 +67,21 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (datab
 	if _, err := live.ReadRevision(ctx); err != nil {
 		return database{}, err
 	}
-	var unwritten error
+	quota := etcd.ReadQuota(ctx, o.Look, live.Session.Cluster.Members)
+	var final error // another try would not help
 	err = live.Send(ctx, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
-		err := snapstream.Receive(live.AddLogin(ctx, cc), cc, f, o.Look.Progress)
-		if errors.As(err, new(*os.PathError)) { // another member would not help
-			unwritten = fmt.Errorf("cannot keep a snapshot of the cluster to read its history: %w. Free up space there, or set TMPDIR to another directory", err)
-			return nil
+		_, err := heavy.ReceiveScratch(live.AddLogin(ctx, cc), cc, quota, f, o.Look.Progress)
+		switch {
+		case errors.As(err, new(*os.PathError)), errors.Is(err, heavy.ErrNoRoom):
+			final = fmt.Errorf("cannot keep a snapshot of the cluster to read its history: %w. Free up space there, or set TMPDIR to another directory", err)
+		case errors.Is(err, heavy.ErrQuota):
+			final = fmt.Errorf("cannot read the history of the cluster, because %w. A backup can be read instead", err)
+		default:
+			return err
 		}
-		return err
+		return nil
 	})
-	if err = errors.Join(err, unwritten); err != nil {
+	if err = errors.Join(err, final); err != nil {
 		return database{}, err
 	}
 	return o.readDatabase(ctx, f, "the snapshot that the cluster has sent")

@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
@@ -23,6 +25,7 @@ type hashing struct {
 const (
 	hashPauseFactor  = 1000
 	longestHashPause = time.Hour
+	sparingPause     = 10 * time.Minute // after a hash was left out
 )
 
 // startHash asks for the hash of the last stored revision, if one is due.
@@ -44,15 +47,29 @@ func (f *following) startHash(ctx context.Context) {
 
 func (f *following) noteVote(v vote) {
 	f.pauseHashes(v.longest)
-	if hash, isAgreed := v.findAgreed(); isAgreed { // else it was compacted, or members have failed
+	hash, isAgreed := v.findAgreed()
+	if isAgreed { // else it was compacted, or members have failed or were spared
 		f.part.Add(segment.AppendNumbers(nil, segment.HashKind, hash))
 	}
+	f.noteSparing(v.hasSpared && !isAgreed)
 	dissent := strings.Join(v.listDissenting(), " and ")
 	if dissent != "" && dissent != f.dissent {
 		f.dissent = dissent
 		f.report(Problem, "no other member has the HashKV of %s at revision %d, so a member's data may be corrupt. Run %s",
 			dissent, f.hashing.revision, advice.Inline("check", "--hash"))
 	}
+}
+
+// noteSparing takes whether a hash was left out for the sake of the members' clients, and reports when that begins.
+func (f *following) noteSparing(isSparing bool) {
+	if isSparing {
+		f.nextHash = time.Now().Add(sparingPause)
+	}
+	if isSparing && !f.isSparing {
+		f.report(Detail, "no HashKV is recorded, because computing it would delay the members' clients. "+
+			"The recording continues, but a restore cannot verify the revisions from %d on against a hash", f.hashing.revision)
+	}
+	f.isSparing = isSparing
 }
 
 // noteInterruptedHash keeps the next watch from beginning the same work again at once.
@@ -72,6 +89,8 @@ type vote struct {
 	needed  int // how many must be equal
 	ballots []ballot
 	longest time.Duration // that one member took
+	// hasSpared says that a member was not asked, because its clients would notice the hash.
+	hasSpared bool
 }
 
 type ballot struct {
@@ -95,8 +114,11 @@ func collectHashes(ctx context.Context, s *etcd.Session, revision int64) vote {
 		began := time.Now()
 		hash, err := m.readHash(ctx, revision)
 		v.longest = max(v.longest, time.Since(began))
-		if err == nil {
+		switch {
+		case err == nil:
 			v.ballots = append(v.ballots, ballot{m, hash})
+		case errors.Is(err, heavy.ErrLongPause):
+			v.hasSpared = true
 		}
 		if _, isAgreed := v.findAgreed(); isAgreed {
 			break

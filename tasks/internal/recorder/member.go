@@ -18,15 +18,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/binding"
-	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 )
 
-const (
-	// requestTimeout is short, because another member can take over.
-	requestTimeout = 3 * time.Second
-	hashTimeout    = 5 * time.Minute
-)
+// requestTimeout is short, because another member can take over.
+const requestTimeout = 3 * time.Second
 
 // member is the member that is watched. Its methods may be called by several goroutines.
 type member struct {
@@ -132,17 +128,13 @@ func (m member) mayDropDeletions() bool {
 	return !releases.IsAtLeast(m.Version, "3.5.18")
 }
 
-// readHash has the member read all its keys.
-func (m member) readHash(ctx context.Context, revision int64) (h segment.Hash, err error) {
-	err = m.send(ctx, hashTimeout+progress.AtSlowRate(m.InUse), func(ctx context.Context, cc *grpc.ClientConn) error {
-		answer, err := pb.NewMaintenanceClient(cc).HashKV(ctx, &pb.HashKVRequest{Revision: revision})
-		if err != nil {
-			return err
-		}
-		h = segment.Hash{Revision: revision, Compacted: answer.CompactRevision, Sum: int64(answer.Hash)}
-		return nil
-	})
-	return h, err
+// readHash has the member read all its keys. The error is heavy.ErrLongPause if its clients would notice that.
+func (m member) readHash(ctx context.Context, revision int64) (segment.Hash, error) {
+	answer, err := m.session.Heavy().HashIfQuick(ctx, m.session.Cluster, m.Member, revision)
+	if err != nil {
+		return segment.Hash{}, err
+	}
+	return segment.Hash{Revision: revision, Compacted: answer.CompactRevision, Sum: int64(answer.Hash)}, nil
 }
 
 // readTTL returns the TTL that a lease was granted with; zero if it has ended.

@@ -108,6 +108,7 @@ type recorder struct {
 	avoided   string    // the ID of the member whose watch has failed last
 	diverged  []string  // the IDs of the members that have not continued the chain, since the last one that has
 	nextHash  time.Time
+	isSparing bool // the last hash was left out, because clients would have noticed it
 	leases    leases
 	obstacle  obstacle // zero while revisions arrive
 	dissent   string   // the members whose hash was reported as wrong last

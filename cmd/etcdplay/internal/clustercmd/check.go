@@ -26,9 +26,9 @@ import (
 // checkTimeout limits one check. A cluster whose members do not answer takes some seconds.
 const checkTimeout = 40 * time.Second
 
-// hashTime is added for --hash. A third of it is enough to receive a snapshot of 8 GiB, and half of it to hash
-// that much on a slow disk.
-const hashTime = time.Hour
+// hashTime is added for --hash. Half of it is enough to compare the keys of members with 8 GiB on slow disks, and a
+// third of the rest to receive a snapshot of that size.
+const hashTime = 4 * time.Hour
 
 // checkFlags are those of etcdplay check.
 type checkFlags struct {

@@ -28,6 +28,7 @@ func watchCluster(ctx context.Context, ui *console.Console, f checkFlags, t *che
 	}
 	last, view := "", ""
 	for ctx.Err() == nil {
+		t.look.Kept.Command = &engine.Kept{} // or no round but the first would compare the data
 		r, err := checkOnce(ctx, ui, f, t)
 		switch {
 		case ctx.Err() != nil:

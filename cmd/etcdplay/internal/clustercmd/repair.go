@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/repair"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -79,6 +80,7 @@ func (r *repairCommand) run() (err error) {
 	if err := r.sortVars(); err != nil {
 		return err
 	}
+	r.ui.Site.Kept = &engine.Kept{}
 	end, err := repair.Run(r, r, r.ui.Site.Ask, r.request)
 	switch {
 	case errors.Is(err, repair.ErrBusy):
@@ -121,7 +123,7 @@ func (r *repairCommand) Check() (check.Report, error) {
 // showRereading says why the repair checks again.
 func (r *repairCommand) showRereading(readings []string) {
 	if len(readings) == 0 {
-		r.ui.ShowWork("testing what a copy of the data is still good for")
+		r.ui.ShowWork("taking a closer look at the data of the members")
 		return
 	}
 	r.ui.Notice("repair_wait", "", "Reading again with more time: "+strings.Join(readings, "; ")+".")

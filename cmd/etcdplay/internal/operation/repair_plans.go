@@ -70,12 +70,12 @@ func planInTime(ctx context.Context, s site.Site, src Source, pool *hosts.Pool, 
 	return why, false
 }
 
-// limitStall returns a context that ends once progress has not got the end of a read for repairPlanTimeout.
+// limitStall returns a context that ends once no read has ended or got further for repairPlanTimeout.
 func limitStall(ctx context.Context) (limited context.Context, progress func(runs.Event), end func()) {
 	limited, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(repairPlanTimeout, cancel)
 	progress = func(e runs.Event) {
-		if e.Kind == runs.TaskEnd {
+		if e.Kind == runs.TaskEnd || e.Done > 0 {
 			timer.Reset(repairPlanTimeout)
 		}
 	}

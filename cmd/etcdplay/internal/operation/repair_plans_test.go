@@ -15,6 +15,8 @@ func TestSlowPlanIsNotStalled(t *testing.T) {
 		for range 5 {
 			time.Sleep(repairPlanTimeout - time.Second)
 			progress(runs.Event{Kind: runs.TaskEnd})
+			time.Sleep(repairPlanTimeout - time.Second)
+			progress(runs.Event{Kind: runs.TaskProgress, Done: 1})
 		}
 		if ctx.Err() != nil {
 			t.Error("a plan that finishes its reads was ended")

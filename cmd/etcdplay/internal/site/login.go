@@ -16,6 +16,7 @@ import (
 // operator's environment. A password for sudo is added to scrub when it is used.
 func (s *Site) NewPool(c engine.Cluster, specs []engine.HostSpec, scrub *runs.Scrubber) *hosts.Pool {
 	pool := hosts.New(specs, func(spec engine.HostSpec) ssh.Config { return s.SSHConfig(spec, scrub) })
+	pool.Kept.Command = s.Kept
 	pool.SetCluster(c, specs)
 	return pool
 }

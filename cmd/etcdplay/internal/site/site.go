@@ -44,6 +44,8 @@ type Site struct {
 	Sent Reader
 	// SudoAnswers is shared by all connections of the command, and by all copies of the site.
 	SudoAnswers *ssh.SudoAnswers
+	// Kept is the engine.Kept.Command of all pools, for a command that opens the same cluster several times. It may be nil.
+	Kept *engine.Kept
 
 	types func() []*engine.Type
 	// shipped holds the playbooks that come with the program; for a resumed run, in the versions that

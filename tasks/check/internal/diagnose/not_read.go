@@ -59,12 +59,27 @@ func (f *Finding) holdBackIfTimedOut(r *Remedy) {
 
 func (r Remedy) isAutomatic() bool { return !r.Manual && !r.Waits }
 
+// listFaults returns the faults that do not end by themselves, and their remedies that need no person.
+func (d *Diagnosis) listFaults() (faults []*Finding, automatic []Remedy) {
+	faults = lists.Filter(d.Findings, func(f *Finding) bool { return f.isFault() && len(f.Progress) == 0 })
+	remedies := lists.FlatMap(faults, func(f *Finding) []Remedy { return f.Remedies })
+	return faults, lists.Filter(remedies, Remedy.isAutomatic)
+}
+
+// IsComparisonWorthFinishing reports whether a repair should wait for an unfinished comparison of the members. A step
+// that gives up no data, such as freeing space, comes first.
+func (d *Diagnosis) IsComparisonWorthFinishing() bool {
+	if d.Data == nil || d.Data.Unfinished == "" {
+		return false
+	}
+	_, automatic := d.listFaults()
+	return len(automatic) == 0 || slices.ContainsFunc(automatic, Remedy.givesUpData)
+}
+
 // ListWorthRepeating returns the readings that have run out of time, and on which the repair of a fault depends. A
 // silent host or backup destination does not delay a repair that gives up no data.
 func (d *Diagnosis) ListWorthRepeating() []facts.NotRead {
-	faults := lists.Filter(d.Findings, func(f *Finding) bool { return f.isFault() && len(f.Progress) == 0 })
-	remedies := lists.FlatMap(faults, func(f *Finding) []Remedy { return f.Remedies })
-	automatic := lists.Filter(remedies, Remedy.isAutomatic)
+	faults, automatic := d.listFaults()
 	timedOut := lists.Filter(d.ListNotRead(), facts.NotRead.HasTimedOut)
 	switch {
 	case len(faults) == 0:

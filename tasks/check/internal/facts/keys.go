@@ -16,8 +16,10 @@ func (f *Facts) KeysOf(id string) *KeyComparison {
 	return lists.Find(f.KeyComparisons, func(c KeyComparison) bool { return c.Suspect == id })
 }
 
-// LeftOut is the comparisons of data that were possible, and that the check has not made.
+// LeftOut is the comparisons of data that were possible, and that the check has not made or not finished.
 type LeftOut struct {
 	Hashes   bool // of the voters
 	Database bool // the search for missing revisions in the leader's database
+	// WereWanted says that the check was asked to compare large data too.
+	WereWanted bool `json:",omitempty"`
 }

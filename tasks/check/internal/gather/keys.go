@@ -21,8 +21,14 @@ func (g *Reading) completeHashes(ctx context.Context) {
 	if canCompare && f.Data == nil && g.options.PlansFollow {
 		f.Data = etcd.CompareData(ctx, g.membersLook, f.Cluster)
 	}
-	f.LeftOut.Hashes = canCompare && f.Data == nil
-	f.LeftOut.Database = f.HasQuorum() && f.Database.MemberID == "" && !g.options.Hash
+	serves := func(id string) bool { return f.Cluster.Member(id).Health == world.Healthy }
+	isCompared := f.Data != nil && !slices.ContainsFunc(f.Data.Missing, serves)
+	isDatabaseSkipped := f.HasQuorum() && f.Database.MemberID == "" && !g.options.Hash
+	f.LeftOut = facts.LeftOut{
+		Hashes:     canCompare && !isCompared,
+		Database:   isDatabaseSkipped || f.Database.Unread != "",
+		WereWanted: g.options.Hash,
+	}
 }
 
 // compareKeys compares the keys of serving voters that disagree, within half of the time that ctx has left.
@@ -40,7 +46,8 @@ func (g *Reading) compareKeys(ctx context.Context) {
 }
 
 func (g *Reading) compareMembers(ctx context.Context, suspect, kept world.Member) keydiff.Difference {
-	if g.Facts.LeftOut.Hashes || g.options.SkipData {
+	isLeftOut := g.Facts.LeftOut.Hashes && g.Facts.Data == nil
+	if isLeftOut || g.options.SkipData {
 		return keydiff.Difference{Unread: "that reads all data, so it is left to " + advice.Inline("check", "--hash")}
 	}
 	l := g.membersLook

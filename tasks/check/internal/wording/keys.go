@@ -1,6 +1,8 @@
 package wording
 
 import (
+	"strings"
+
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 )
 
@@ -20,14 +22,15 @@ func (w Writer) describeKeys(f *diagnose.Finding) (sentences []string) {
 
 // DescribeLeftOut says in one line which comparisons the check has not made; "" if it has made all.
 func (w Writer) DescribeLeftOut() string {
-	switch left := w.LeftOut; {
-	case w.Pace.IsWanted: // such a report is only about speed
-	case left.Hashes && left.Database:
-		return "Not compared: the members' data, and the revisions in the leader's database. Add --hash."
-	case left.Hashes:
-		return "Not compared: the members' data. Add --hash."
-	case left.Database:
-		return "Not compared: the revisions in the leader's database. Add --hash."
+	var what []string
+	if w.LeftOut.Hashes {
+		what = append(what, "the members' data")
 	}
-	return ""
+	if w.LeftOut.Database {
+		what = append(what, "the revisions in the leader's database")
+	}
+	if len(what) == 0 || w.Pace.IsWanted { // a report with Pace is only about speed
+		return ""
+	}
+	return "Not compared: " + strings.Join(what, ", and ") + "." + when(!w.LeftOut.WereWanted, " Add --hash.")
 }

@@ -45,6 +45,10 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.HashDenied:
 		return say("The data was not compared: "+w.Data.Denied+".", "Compare again with a user that has the role root.")
 	case diagnose.HashMissing:
+		if w.Data.Unfinished != "" {
+			return say("The comparison of the data was not finished: "+prose.OneLine(w.Data.Unfinished)+".",
+				"Compare again with `"+w.Command("check", "--hash")+"`, which waits up to two hours.")
+		}
 		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
 	case diagnose.DataWentBack:
 		return w.describeLoss(p)

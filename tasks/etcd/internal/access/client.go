@@ -67,9 +67,6 @@ type Cluster struct {
 
 	// AcceptsSplit lets a survey describe any one of several clusters with the same ID. It is for a diagnosis.
 	AcceptsSplit bool
-
-	// HashesOneByOne keeps CompareHashes from ever asking two members at once.
-	HashesOneByOne bool
 }
 
 // New reads the certificates and the password that the inventory names.

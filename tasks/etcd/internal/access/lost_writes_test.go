@@ -2,7 +2,6 @@ package access
 
 import (
 	"maps"
-	"slices"
 	"testing"
 )
 
@@ -41,13 +40,5 @@ func TestFindLosses(t *testing.T) {
 		if !maps.Equal(got, c.want) || n != c.reads {
 			t.Errorf("%s: got %v after %d readings, want %v after %d", name, got, n, c.want, c.reads)
 		}
-	}
-}
-
-// However many members agree, those that have lost writes are the wrong ones.
-func TestOutliersAreThoseBehind(t *testing.T) {
-	h := Hashes{By: map[string]memberHash{"a": {Behind: true}, "b": {Behind: true}, "c": {Hash: 7}}}
-	if got := h.Outliers(); !slices.Equal(got, []string{"a", "b"}) {
-		t.Errorf("got %q, want a and b", got)
 	}
 }

@@ -11,8 +11,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-
-	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 func TestOutcomeOf(t *testing.T) {
@@ -48,26 +46,6 @@ func TestOutcomeOf(t *testing.T) {
 	} {
 		if got := ClassifyError(c.err); got != c.want {
 			t.Errorf("%v: got %d, want %d", c.err, got, c.want)
-		}
-	}
-}
-
-func TestHashes(t *testing.T) {
-	for _, c := range []struct {
-		h    Hashes
-		want string
-	}{
-		{Hashes{Revision: 7, By: map[string]memberHash{"a": {Hash: 1, Compact: 2}, "b": {Hash: 1, Compact: 2}}}, "HashKV equal at revision 7"},
-		{Hashes{Revision: 7, By: map[string]memberHash{"a": {Hash: 1, Compact: 2}, "b": {Hash: 9, Compact: 2}}}, "HashKV differs at revision 7"},
-		{Hashes{Revision: 7, By: map[string]memberHash{"a": {Hash: 1, Compact: 2}, "b": {Hash: 1, Compact: 3}}}, "HashKV differs at revision 7"},
-		{Hashes{Revision: 7, By: map[string]memberHash{"a": {Hash: 1, Compact: 2}}, Missing: []string{"b"}}, "no HashKV from b"},
-	} {
-		cluster := world.Cluster{Members: []world.Member{{ID: "a", Name: "a"}, {ID: "b", Name: "b"}}}
-		if got := c.h.Describe(cluster); got != c.want {
-			t.Errorf("got %q, want %q", got, c.want)
-		}
-		if got := c.h.AllEqual(); got != (c.want == "HashKV equal at revision 7") {
-			t.Errorf("%s: equal is %v", c.want, got)
 		}
 	}
 }

@@ -3,12 +3,14 @@ package access
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
@@ -50,10 +52,8 @@ func RequireRoot(ctx context.Context, l engine.Look, r Reach, c world.Cluster) e
 		}
 		ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 		defer cancel()
-		// etcd checks the role first, and then refuses a future revision without any work.
 		err = a.ReadFrom(ctx, voters[0].Endpoint, func(c *Client) error {
-			_, err := c.Maintain().HashKV(c.RequestCtx, voters[0].Endpoint, math.MaxInt64)
-			return err
+			return rpctypes.Error(heavy.AskForRoot(c.RequestCtx, c.ActiveConnection()))
 		})
 		if errors.Is(err, conn.ErrRefused) {
 			return err

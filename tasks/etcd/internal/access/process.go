@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 )
 
 // processReading is what tells one running etcd from another with the same IDs.
@@ -53,10 +54,7 @@ func (a *Cluster) areTwoProcesses(ctx context.Context, first, second listAnswer)
 
 func describeList(r *clientv3.MemberListResponse) string { return fmt.Sprint(ListedFrom(r.Members)) }
 
-const (
-	mostHashed  = 16 << 20 // bytes of a database that is hashed in some hundredths of a second
-	mostMetrics = 16 << 20
-)
+const mostMetrics = 16 << 20
 
 func (a *Cluster) readProcess(ctx context.Context, s listAnswer) (r processReading, err error) {
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
@@ -75,11 +73,8 @@ func (a *Cluster) readProcess(ctx context.Context, s listAnswer) (r processReadi
 			return err
 		}
 		members = describeList(list)
-		if status.DbSize > mostHashed {
-			return nil
-		}
-		if sum, err := c.Maintain().HashKV(c.RequestCtx, s.endpoint, 0); err == nil { // it needs the role root
-			hash = fmt.Sprint(sum.Hash)
+		if sum, err := heavy.HashIfTiny(c.RequestCtx, c.ActiveConnection(), status.DbSize); err == nil { // it needs the role root
+			hash = fmt.Sprint(sum)
 		}
 		return nil
 	})

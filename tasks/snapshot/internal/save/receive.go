@@ -14,14 +14,10 @@ import (
 	"sync"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
@@ -38,8 +34,10 @@ type saveRequest struct {
 	Patience time.Duration `json:"patience,omitempty"`
 	// LineTrial is the time after which a slow transfer begins again, compressed; zero means never.
 	LineTrial time.Duration `json:"-"`
+	// Quota is the member's, in bytes; zero if it is not known.
+	Quota int64 `json:"quota,omitempty"`
 	// Relay gets the snapshot through the member's host, compressed; nil if there is no such way.
-	Relay openSnapshot `json:"-"`
+	Relay func(context.Context, relayOrder) (heavy.Stream, error) `json:"-"`
 }
 
 // partPath is the name of the incomplete file, which is unique to the run.
@@ -96,28 +94,12 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 	return r, install(r, part, final)
 }
 
-// snapshotStream returns the next block of a snapshot, which the caller may keep, and about how many bytes follow.
-// After the last block, the error is io.EOF.
-type snapshotStream func() (block []byte, left int64, err error)
-
 // openSnapshot begins the transfer of a snapshot, which ends with ctx.
-type openSnapshot func(ctx context.Context) (snapshotStream, error)
-
-// requestSnapshot returns the way to the snapshot of the member that a client is connected to.
-func requestSnapshot(c *clientv3.Client, options ...grpc.CallOption) openSnapshot {
-	return func(ctx context.Context) (snapshotStream, error) {
-		codec := grpc.ForceCodecV2(unpooled{encoding.GetCodecV2("proto")})
-		stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, append(options, codec)...)
-		return func() ([]byte, int64, error) {
-			m, err := stream.Recv()
-			return m.GetBlob(), int64(m.GetRemainingBytes()), err
-		}, err
-	}
-}
+type openSnapshot func(context.Context) (heavy.Stream, error)
 
 // receiveSnapshot writes the member's snapshot to a new file, verifies the checksum and
 // syncs the file to disk.
-func receiveSnapshot(ctx context.Context, open openSnapshot, path string, patience time.Duration, progress func(done, total int64)) (got dbfile.Contents, err error) {
+func receiveSnapshot(ctx context.Context, open openSnapshot, path string, patience time.Duration, progress heavy.Progress) (got dbfile.Contents, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)

@@ -3,6 +3,7 @@ package save
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
 )
 
@@ -37,30 +39,60 @@ type transfer struct {
 	saveRequest
 	client   *clientv3.Client
 	file     string
-	progress func(done, total int64)
+	progress heavy.Progress
 }
 
-// receiveFastest receives the snapshot of a database with this size. If a relay fails, the member is asked directly.
+// receiveFastest receives the snapshot of a database with this size. If that takes too long for the member's quota, the
+// member's host saves the snapshot first.
 func (t transfer) receiveFastest(ctx context.Context, size int64) (dbfile.Contents, error) {
+	got, err := t.receiveAtOnce(ctx, size)
+	if !errors.Is(err, heavy.ErrQuota) || t.Relay == nil {
+		return got, err
+	}
+	t.Patience = 0 // the host sends nothing until it has the whole snapshot
+	stored := func(ctx context.Context) (heavy.Stream, error) {
+		return t.Relay(ctx, relayOrder{StoresFirst: true, Quota: t.Quota})
+	}
+	got, hostErr := t.replaceFile(ctx, stored, t.progress)
+	if hostErr != nil && ctx.Err() == nil && !isFileError(hostErr) {
+		return got, fmt.Errorf("%w. Saving it on the member's host first has failed too: %v", err, hostErr)
+	}
+	return got, hostErr
+}
+
+// receiveAtOnce receives the snapshot while the member sends it. If a relay fails, the member is asked directly.
+func (t transfer) receiveAtOnce(ctx context.Context, size int64) (dbfile.Contents, error) {
 	if t.Relay != nil && size >= leastRelayed {
 		if !t.isFar(ctx) {
 			if got, err := t.receiveUnlessSlow(ctx, slowForRelay); !errors.Is(err, errSlowLine) {
 				return got, err
 			}
 		}
-		got, err := t.receive(ctx, t.Relay, t.progress)
-		if err == nil || ctx.Err() != nil || errors.Is(err, localdisk.ErrNoSpace) {
+		got, err := t.receive(ctx, t.openRelay, t.progress)
+		if err == nil || ctx.Err() != nil || errors.Is(err, localdisk.ErrNoSpace) || errors.Is(err, heavy.ErrQuota) {
 			return got, err
 		}
 	}
 	if got, err := t.receiveUnlessSlow(ctx, slowForGzip); !errors.Is(err, errSlowLine) {
 		return got, err
 	}
-	got, err := t.receive(ctx, requestSnapshot(t.client, grpc.UseCompressor(gzip.Name)), t.progress)
+	got, err := t.receive(ctx, t.openGzip, t.progress)
 	if status.Code(err) == codes.Unimplemented {
-		return t.receive(ctx, requestSnapshot(t.client), t.progress)
+		return t.receive(ctx, t.openPlain, t.progress)
 	}
 	return got, err
+}
+
+func (t transfer) openPlain(ctx context.Context, p heavy.Permit) (heavy.Stream, error) {
+	return p.Open(ctx, t.client.ActiveConnection())
+}
+
+func (t transfer) openGzip(ctx context.Context, p heavy.Permit) (heavy.Stream, error) {
+	return p.Open(ctx, t.client.ActiveConnection(), grpc.UseCompressor(gzip.Name))
+}
+
+func (t transfer) openRelay(ctx context.Context, p heavy.Permit) (heavy.Stream, error) {
+	return t.Relay(ctx, relayOrder{Permit: p})
 }
 
 // isFar reports whether even the fastest of some requests has taken a long round trip.
@@ -82,10 +114,12 @@ func (t transfer) receiveUnlessSlow(ctx context.Context, slow float64) (dbfile.C
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var begun time.Time
-	return t.receive(ctx, requestSnapshot(t.client), func(done, total int64) {
-		if begun.IsZero() {
+	var before int64
+	return t.receive(ctx, t.openPlain, func(done, total int64) {
+		if begun.IsZero() || done < before { // the transfer has begun, or begun again
 			begun = time.Now()
 		}
+		before = done
 		took := time.Since(begun)
 		isSlow := t.LineTrial > 0 && took >= t.LineTrial && float64(done) < slow*took.Seconds()
 		if isSlow && 3*done < total {
@@ -95,8 +129,17 @@ func (t transfer) receiveUnlessSlow(ctx context.Context, slow float64) (dbfile.C
 	})
 }
 
-// receive replaces what an earlier attempt has received.
-func (t transfer) receive(ctx context.Context, open openSnapshot, progress func(done, total int64)) (dbfile.Contents, error) {
+// receive receives the snapshot in one way, without filling the member's quota.
+func (t transfer) receive(ctx context.Context, open func(context.Context, heavy.Permit) (heavy.Stream, error), progress heavy.Progress) (got dbfile.Contents, err error) {
+	err = heavy.WithinQuota(ctx, t.client.ActiveConnection(), t.Quota, progress, func(ctx context.Context, p heavy.Permit, progress heavy.Progress) (err error) {
+		got, err = t.replaceFile(ctx, func(ctx context.Context) (heavy.Stream, error) { return open(ctx, p) }, progress)
+		return err
+	})
+	return got, err
+}
+
+// replaceFile replaces what an earlier attempt has received.
+func (t transfer) replaceFile(ctx context.Context, open openSnapshot, progress heavy.Progress) (dbfile.Contents, error) {
 	if err := os.Remove(t.file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return dbfile.Contents{}, err
 	}

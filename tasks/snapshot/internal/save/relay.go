@@ -19,12 +19,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/route"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // A relay is a process on the member's host that reads the snapshot there, and sends it on with zstd, which is several
-// times as fast as etcd's gzip. It writes no file. A command cannot stream its output, so the relay listens on loopback,
+// times as fast as etcd's gzip. It leaves no file. A command cannot stream its output, so the relay listens on loopback,
 // where this machine reaches it through SSH. Other users of the host can reach that port too. So the relay first sends
 // its greeting, and sends nothing more until it has got the ticket. Then follow the size, and the compressed snapshot.
 
@@ -34,6 +35,16 @@ type relayRequest struct {
 	Address  string `json:"address"`
 	Greeting string `json:"greeting"`
 	Ticket   string `json:"ticket"`
+	relayOrder
+}
+
+// relayOrder says how a relay keeps the snapshot from filling the member's quota.
+type relayOrder struct {
+	// StoresFirst has the relay receive the whole snapshot into a file without a name, before it sends anything.
+	// The member is then free again sooner, however slow the line is.
+	StoresFirst bool         `json:"stores_first,omitempty"`
+	Quota       int64        `json:"quota,omitempty"` // with StoresFirst
+	Permit      heavy.Permit `json:"permit"`          // without
 }
 
 const (
@@ -64,10 +75,10 @@ func findHostOf(c engine.Cluster, endpoint string) string {
 }
 
 // relayThroughHost returns the way to the snapshot of the member at an endpoint through a relay on its host.
-func relayThroughHost(l engine.Look, endpoint, clusterID string) openSnapshot {
-	return func(ctx context.Context) (_ snapshotStream, err error) {
+func relayThroughHost(l engine.Look, endpoint, clusterID string) func(context.Context, relayOrder) (heavy.Stream, error) {
+	return func(ctx context.Context, order relayOrder) (_ heavy.Stream, err error) {
 		defer func() {
-			if err != nil {
+			if err != nil && !order.StoresFirst {
 				l.Say("cannot compress the snapshot on the member's host (%v); asking the member directly", err)
 			}
 		}()
@@ -79,7 +90,7 @@ func relayThroughHost(l engine.Look, endpoint, clusterID string) openSnapshot {
 		if err != nil {
 			return nil, err
 		}
-		if tool.Here {
+		if tool.Here && !order.StoresFirst {
 			return nil, errors.New("the member is on this machine")
 		}
 		onHost := l
@@ -89,8 +100,12 @@ func relayThroughHost(l engine.Look, endpoint, clusterID string) openSnapshot {
 			return nil, err
 		}
 		from.ClusterID = clusterID
-		l.Say("compressing the snapshot on %s", host.Name())
-		return startRelay(ctx, host, tool, from)
+		if order.StoresFirst {
+			l.Say("saving the snapshot on %s first, because its database is near the quota", host.Name())
+		} else {
+			l.Say("compressing the snapshot on %s", host.Name())
+		}
+		return startRelay(ctx, host, tool, from, order)
 	}
 }
 
@@ -119,12 +134,12 @@ func connectForRelay(ctx context.Context, l engine.Look, endpoint string) (conn.
 }
 
 // startRelay starts a relay, which ends with ctx, and connects to it.
-func startRelay(ctx context.Context, host conn.Reader, tool *onhost.Tool, from source) (snapshotStream, error) {
+func startRelay(ctx context.Context, host conn.Reader, tool *onhost.Tool, from source, order relayOrder) (heavy.Stream, error) {
 	if err := tool.Hold(ctx, host); err != nil {
 		return nil, err
 	}
 	const firstPort, ports = 61000, 4000 // above those that Linux gives to outgoing connections
-	q := relayRequest{Source: from, Address: fmt.Sprint("127.0.0.1:", firstPort+mathrand.IntN(ports)), Greeting: rand.Text(), Ticket: rand.Text()}
+	q := relayRequest{Source: from, Address: fmt.Sprint("127.0.0.1:", firstPort+mathrand.IntN(ports)), Greeting: rand.Text(), Ticket: rand.Text(), relayOrder: order}
 	running, fail := context.WithCancelCause(ctx)
 	go func() {
 		if err := tool.AskWithSecrets(running, host, "snapshot-relay", q, &struct{}{}); err != nil {

@@ -10,8 +10,11 @@ import (
 	"net"
 
 	"github.com/klauspost/compress/zstd"
+	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -30,29 +33,64 @@ func relayOnHost(ctx context.Context, root onhost.Root, q relayRequest) (done st
 		return done, explainRefusal(err)
 	}
 	defer c.Close()
-	next, err := requestSnapshot(c)(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if q.StoresFirst {
+		return done, explainRefusal(storeAndSend(ctx, c.ActiveConnection(), q.Quota, line))
+	}
+	next, err := q.Permit.Open(ctx, c.ActiveConnection())
 	if err != nil {
 		return done, explainRefusal(err)
 	}
-	block, left, err := next()
+	first, left, err := next()
 	if err != nil {
 		return done, explainRefusal(err)
 	}
-	size := int64(len(block)) + left + etcddb.SumSize // etcd does not count the checksum
+	size := int64(len(first)) + left + etcddb.SumSize // etcd does not count the checksum
+	return done, sendPacked(line, size, func(packed io.Writer) error {
+		for block := first; err == nil; block, _, err = next() {
+			if _, err := packed.Write(block); err != nil {
+				return err
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		return err
+	})
+}
+
+// storeAndSend receives the whole snapshot before it sends any of it.
+func storeAndSend(ctx context.Context, cc *grpc.ClientConn, quota int64, line io.Writer) error {
+	f, err := keyset.CreateScratch()
+	if err != nil {
+		return err
+	}
+	defer f.Close() // it has no name, so this frees its space
+	size, err := heavy.ReceiveScratch(ctx, cc, quota, f, func(int64, int64) {})
+	if err != nil {
+		return err
+	}
+	return sendPacked(line, size, func(packed io.Writer) error {
+		_, err := io.Copy(packed, io.NewSectionReader(f, 0, size))
+		return err
+	})
+}
+
+// sendPacked sends the size of a snapshot, and then compresses what write writes.
+func sendPacked(line io.Writer, size int64, write func(packed io.Writer) error) error {
 	if err := binary.Write(line, binary.BigEndian, size); err != nil {
-		return done, err
+		return err
 	}
 	packed, err := zstd.NewWriter(line, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(relayWindow),
 		zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(2)) // the snapshot has a checksum of its own
-	for err == nil {
-		if _, err = packed.Write(block); err == nil {
-			block, _, err = next()
-		}
+	if err != nil {
+		return err
 	}
-	if !errors.Is(err, io.EOF) {
-		return done, err
+	if err := write(packed); err != nil {
+		return err
 	}
-	return done, packed.Close()
+	return packed.Close()
 }
 
 // accept returns the first connection that has the ticket.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/snaptest"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -81,13 +82,13 @@ func TestSaveThroughRelay(t *testing.T) {
 			var relayed, direct atomic.Int64
 			direct.Store(1 << 20) // slowConn is fast from here on
 			q := saveRequest{Source: source{Endpoint: s.Client}, Path: filepath.Join(t.TempDir(), "backup.db"), Run: snaptest.RunID}
-			q.Relay = func(ctx context.Context) (snapshotStream, error) {
+			q.Relay = func(ctx context.Context, order relayOrder) (heavy.Stream, error) {
 				host := relayHost{snaptest.Here(t), &relayed, test.limit, t}
 				tool, err := onhost.Find(ctx, host)
 				if err != nil || test.cannotOpen {
 					return nil, errors.Join(err, errors.New("no SSH"))
 				}
-				return startRelay(ctx, host, tool, q.Source)
+				return startRelay(ctx, host, tool, q.Source, order)
 			}
 			dial := func(ctx context.Context, addr string) (net.Conn, error) {
 				c, err := snaptest.Dialer(ctx, addr)

@@ -31,6 +31,8 @@ type memberToSave struct {
 
 	size      int64  // of its database, in bytes; zero if it is not known
 	clusterID string // see source.ClusterID
+	// surveyed has this member, or all that its endpoint may lead to.
+	surveyed []world.Member
 }
 
 func (m memberToSave) String() string {
@@ -65,7 +67,7 @@ func (s *saveState) findMembers(ctx context.Context, l engine.Look, a saveArgs) 
 		if err := binding.To(expected).Check(*a.Endpoint, c.ID); err != nil {
 			return err
 		}
-		s.Members = []memberToSave{{Endpoint: *a.Endpoint, size: capacity.LargestDatabase(c.Members), clusterID: cmp.Or(expected, c.ID)}} // it may lead to any member
+		s.Members = []memberToSave{{Endpoint: *a.Endpoint, size: capacity.LargestDatabase(c.Members), clusterID: cmp.Or(expected, c.ID), surveyed: c.Members}} // it may lead to any member
 		s.V2Keys = v2data.CountLive(ctx, l, c)
 		return nil
 	}
@@ -94,7 +96,7 @@ func healthyMembers(c world.Cluster, prefer string) []memberToSave {
 		if !hasAllData(m, c) || m.Endpoint == "" {
 			continue
 		}
-		s, rank := memberToSave{Name: m.Label(), Endpoint: m.Endpoint, Kind: "follower", size: m.Size, clusterID: c.ID}, 1
+		s, rank := memberToSave{Name: m.Label(), Endpoint: m.Endpoint, Kind: "follower", size: m.Size, clusterID: c.ID, surveyed: []world.Member{m}}, 1
 		switch {
 		case m.Learner:
 			s.Kind, rank = "learner", 3
@@ -144,7 +146,7 @@ func saveFirst(ctx context.Context, l engine.Look, a saveArgs, s saveState, save
 		from.ClusterID = m.clusterID
 		l.Say("saving a snapshot of %s", m)
 		progress.Allow(l, 3*m.size) // it is received, and then walked twice
-		q := saveRequest{Source: from, Path: a.Path, Run: l.RunID, V2Keys: s.V2Keys}
+		q := saveRequest{Source: from, Path: a.Path, Run: l.RunID, V2Keys: s.V2Keys, Quota: etcd.ReadQuota(ctx, l, m.surveyed)}
 		last := i == len(members)-1
 		if !last {
 			q.Patience = patience

@@ -1,4 +1,4 @@
-package save
+package heavy
 
 import (
 	"google.golang.org/grpc/encoding"

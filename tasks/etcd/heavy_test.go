@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,23 +14,22 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 )
 
 // hashingMember serves reads and HashKV. With the hash zero, its HashKV never ends.
 type hashingMember struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedMaintenanceServer
-	hash    uint32
-	granted atomic.Int64 // the time.Duration that the last HashKV was given
+	id   uint64
+	hash uint32
 }
 
-func (*hashingMember) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
-	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 1}}, nil
+func (m *hashingMember) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return &pb.RangeResponse{Header: &pb.ResponseHeader{MemberId: m.id, Revision: 1}}, nil
 }
 
 func (m *hashingMember) HashKV(ctx context.Context, _ *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	deadline, _ := ctx.Deadline()
-	m.granted.Store(int64(time.Until(deadline)))
 	if m.hash == 0 {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -39,7 +37,7 @@ func (m *hashingMember) HashKV(ctx context.Context, _ *pb.HashKVRequest) (*pb.Ha
 	return &pb.HashKVResponse{Header: &pb.ResponseHeader{Revision: 1}, Hash: m.hash}, nil
 }
 
-// serveHashes returns a cluster of the members, each with 8 GB.
+// serveHashes returns a cluster of the members.
 func serveHashes(t *testing.T, members ...*hashingMember) (*access.Cluster, world.Cluster) {
 	l := engine.Look{Dial: dialTCP, Kept: &engine.Kept{}, Task: "task.proof"}
 	t.Cleanup(l.Kept.Close)
@@ -49,6 +47,7 @@ func serveHashes(t *testing.T, members ...*hashingMember) (*access.Cluster, worl
 		if err != nil {
 			t.Fatal(err)
 		}
+		m.id = uint64(i + 1)
 		server := grpc.NewServer()
 		pb.RegisterClusterServer(server, namedCluster{})
 		pb.RegisterKVServer(server, m)
@@ -57,7 +56,7 @@ func serveHashes(t *testing.T, members ...*hashingMember) (*access.Cluster, worl
 		t.Cleanup(server.Stop)
 		at, id := "http://"+listener.Addr().String(), fmt.Sprint(i+1)
 		l.Cluster.Endpoints = append(l.Cluster.Endpoints, at)
-		c.Members = append(c.Members, world.Member{ID: id, Name: "m" + id, Endpoint: at, ClientURLs: []string{at}, Health: world.Healthy, Revision: 1, InUse: 8e9})
+		c.Members = append(c.Members, world.Member{ID: id, Name: "m" + id, Endpoint: at, ClientURLs: []string{at}, Health: world.Healthy, Revision: 1})
 	}
 	acc, err := access.New(l, Reach{})
 	if err != nil {
@@ -66,34 +65,40 @@ func serveHashes(t *testing.T, members ...*hashingMember) (*access.Cluster, worl
 	return acc, c
 }
 
-func TestHashTimeFollowsSize(t *testing.T) {
-	m := &hashingMember{hash: 1}
-	acc, c := serveHashes(t, m)
-	var extended []time.Duration
-	acc.Look.Extend = func(d time.Duration) { extended = append(extended, d) }
-	for range 10 {
-		if _, err := acc.CompareHashes(t.Context(), c); err != nil {
-			t.Fatal(err)
+func TestDescribeComparison(t *testing.T) {
+	by := func(a, b heavy.Sum) map[string]heavy.Sum { return map[string]heavy.Sum{"a": a, "b": b} }
+	one, onlyA := heavy.Sum{Hash: 1, Compact: 2}, map[string]heavy.Sum{"a": {Hash: 1}}
+	for _, c := range []struct {
+		h    heavy.Comparison
+		want string
+	}{
+		{heavy.Comparison{Revision: 7, By: by(one, one)}, "HashKV equal at revision 7"},
+		{heavy.Comparison{Revision: 7, By: by(one, heavy.Sum{Hash: 9, Compact: 2})}, "HashKV differs at revision 7"},
+		{heavy.Comparison{Revision: 7, By: by(one, heavy.Sum{Hash: 1, Compact: 3})}, "HashKV differs at revision 7"},
+		{heavy.Comparison{Revision: 7, By: onlyA, Missing: []string{"b"}}, "no HashKV from b"},
+		{heavy.Comparison{OfKeys: true, By: by(one, one)}, "keys equal"},
+		{heavy.Comparison{OfKeys: true, By: by(one, heavy.Sum{})}, "keys differ"},
+		{heavy.Comparison{OfKeys: true, By: onlyA, Missing: []string{"b"}}, "the keys of b were not compared"},
+	} {
+		cluster := world.Cluster{Members: []world.Member{{ID: "a", Name: "a"}, {ID: "b", Name: "b"}}}
+		if got := describeComparison(&c.h, cluster); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
 		}
-	}
-	if got := time.Duration(m.granted.Load()); got < 10*time.Minute {
-		t.Errorf("the request got %s, want more than ten minutes", got)
-	}
-	if len(extended) != 3 || extended[0] < 10*time.Minute {
-		t.Errorf("the task got %v, want more than ten minutes, three times", extended)
 	}
 }
 
-// TestLargeHashesTakeTurns has a first member that hangs. Its turn is a quarter of the time.
-func TestLargeHashesTakeTurns(t *testing.T) {
-	t.Parallel()
-	second := &hashingMember{hash: 1}
-	acc, c := serveHashes(t, &hashingMember{}, second)
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
-	defer cancel()
-	got, _ := acc.CompareHashes(ctx, c) // the first hash is missing
-	if left := time.Duration(second.granted.Load()); len(got.By) != 1 || left > 3100*time.Millisecond {
-		t.Errorf("got %+v, and the second member began with %s left; want its hash, after the turn of the first", got, left)
+func TestHashesInFlightAreCounted(t *testing.T) {
+	m, err := parseMetrics(strings.NewReader(`# TYPE grpc_server_handled_total counter
+grpc_server_handled_total{grpc_code="Canceled",grpc_method="HashKV"} 1
+grpc_server_handled_total{grpc_code="OK",grpc_method="HashKV"} 2
+grpc_server_handled_total{grpc_code="OK",grpc_method="Range"} 50
+# TYPE grpc_server_started_total counter
+grpc_server_started_total{grpc_method="HashKV"} 4
+grpc_server_started_total{grpc_method="Range"} 60
+`))
+	started, handled := m.countHashes("grpc_server_started_total"), m.countHashes("grpc_server_handled_total")
+	if err != nil || started != 4 || handled != 3 {
+		t.Errorf("got %v started and %v handled, %v; want 4 and 3", started, handled, err)
 	}
 }
 
@@ -117,13 +122,14 @@ func TestHashLeavesTimeForCheck(t *testing.T) {
 	acc, c := serveHashes(t, &hashingMember{})
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
-	if got := compareDataInTime(ctx, acc, c); ctx.Err() != nil || len(got.Missing) != 1 {
+	if got := compareDataInTime(ctx, acc, c); ctx.Err() != nil || len(got.Missing) != 1 || got.Unfinished == "" {
 		t.Errorf("got %+v and %v, want a missing hash, and time left", got, ctx.Err())
 	}
 }
 
 func TestHashWaitsForMembers(t *testing.T) {
 	_, c := serveHashes(t, &hashingMember{}, &hashingMember{})
+	c.Members[0].InUse = 8e9
 	a, run := HealthArgs{Hash: new(true), WaitFor: new("healthy")}, engine.Look{Began: time.Now()}
 	if a.postponesHash(run, healthState{Cluster: c}) {
 		t.Error("a healthy cluster is not hashed")

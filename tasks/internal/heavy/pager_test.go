@@ -1,4 +1,4 @@
-package keysource
+package heavy
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
@@ -40,7 +41,7 @@ func (s *rangeServer) answer(q *pb.RangeRequest) *pb.RangeResponse {
 	switch string(q.RangeEnd) {
 	case "":
 		end = s.find(slices.Concat(q.Key, []byte{0}))
-	case endOfKeys:
+	case EveryKey:
 		end = len(s.keys)
 	}
 	found := s.keys[first:max(first, end)]
@@ -58,21 +59,27 @@ func (s *rangeServer) answer(q *pb.RangeRequest) *pb.RangeResponse {
 // readAll fails unless the pager reads each key of the pattern's range once, in order, and asks for no other key.
 func (s *rangeServer) readAll(t *testing.T, pattern keyset.Pattern) {
 	t.Helper()
-	first, end := (&Cluster{Pattern: pattern}).findRange()
+	first, end := pattern.Prefix(), []byte(clientv3.GetPrefixRangeEnd(string(pattern.Prefix())))
+	switch {
+	case len(first) == 0:
+		first = []byte(EveryKey)
+	case pattern.IsExact():
+		end = nil
+	}
 	p := newPager(first, end)
 	var got []*mvccpb.KeyValue
-	for more := true; more; {
+	for !p.isDone {
 		q := p.makeRequest(7)
 		if q.Limit < 1 || q.Revision != 7 || s.requests > 1000+len(s.keys) {
 			t.Fatalf("request %d is %v", s.requests, q)
 		}
-		endsBeyond := string(end) != endOfKeys && (string(q.RangeEnd) == endOfKeys || bytes.Compare(q.RangeEnd, end) > 0)
+		endsBeyond := string(end) != EveryKey && (string(q.RangeEnd) == EveryKey || bytes.Compare(q.RangeEnd, end) > 0)
 		if bytes.Compare(q.Key, first) < 0 || endsBeyond {
 			t.Fatalf("the request %v needs a permission beyond %s", q, pattern)
 		}
 		page := s.answer(q)
 		got = append(got, page.Kvs...)
-		more = p.advance(q, page)
+		p.advance(q, page, 0)
 	}
 	want := slices.DeleteFunc(slices.Clone(s.keys), func(kv *mvccpb.KeyValue) bool { return !pattern.Matches(kv.Key) })
 	if !slices.Equal(got, want) {

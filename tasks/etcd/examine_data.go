@@ -1,0 +1,135 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
+)
+
+// Comparison is the result of comparing the data of all voters.
+type Comparison struct {
+	Revision  int64
+	Equal     bool     // all that answered have the same data
+	Different []string // IDs of the members whose data differs from that of the majority; nil if there is no majority
+	Missing   []string // IDs of voters that did not answer
+	Denied    string   // the permission that the user lacks for it, and the remedy; else ""
+	// Unfinished says why voters that serve are Missing, if that is known and not a permission.
+	Unfinished string `json:",omitempty"`
+}
+
+// newComparison takes the results of package heavy. It returns nil if no comparison was made, or if it was interrupted.
+func newComparison(h *heavy.Comparison, err error) *Comparison {
+	if h == nil || errors.Is(err, context.Canceled) {
+		return nil
+	}
+	h = h.KeepComparable() // compactions may have come between all tries
+	found := &Comparison{Revision: h.Revision, Equal: h.AreAnswersEqual(), Different: h.Outliers(), Missing: h.Missing}
+	switch {
+	case errors.Is(err, conn.ErrNotPermitted):
+		found.Denied = err.Error()
+	case err != nil:
+		found.Unfinished = err.Error()
+	}
+	return found
+}
+
+// examineData compares the voters and reads the leader's database. Only little data is read both ways at once.
+func examineData(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool) (found *Comparison, database DatabaseFacts) {
+	var comparing sync.WaitGroup
+	comparing.Go(func() {
+		isCorrupt := slices.ContainsFunc(c.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
+		if isWanted || isCorrupt {
+			found = compareDataInTime(ctx, a, c)
+		} else {
+			found = compareLittleData(ctx, a, c)
+		}
+	})
+	if heavy.LargestInUse(c.Members) > littleData {
+		comparing.Wait()
+	}
+	database = examineDatabase(ctx, a, c, isWanted)
+	comparing.Wait()
+	return found, database
+}
+
+// CompareData compares the voters of an examined cluster, however large it is. The plans of the same command use that
+// comparison too. The result is nil if the credentials cannot be read, or if ctx is cancelled.
+func CompareData(ctx context.Context, l engine.Look, c world.Cluster) *Comparison {
+	a, err := access.New(l, Reach{Endpoints: lists.FlatMap(c.Members, access.URLsOf)})
+	if err != nil {
+		return nil // Examine has reported it
+	}
+	return compareDataInTime(ctx, a, c)
+}
+
+// compareDataInTime uses at most half of the time that ctx has left. A check needs the rest to examine the hosts whose
+// members are down.
+func compareDataInTime(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
+	if deadline, isLimited := ctx.Deadline(); isLimited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	return newComparison(heavyOf(a).Compare(ctx, c))
+}
+
+// A check reads a database of littleData bytes without being asked.
+const (
+	littleData    = 16 << 20
+	littleTimeout = 3 * time.Second
+)
+
+// compareLittleData compares where that costs next to nothing. Nobody has asked for it, so the result is nil unless it
+// is a difference, or includes all voters that serve.
+func compareLittleData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
+	if c.Budget().Healthy < 2 || heavy.LargestInUse(c.Members) > littleData {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, littleTimeout)
+	defer cancel()
+	found := newComparison(heavyOf(a).CompareIfQuick(ctx, c))
+	serves := func(id string) bool { return c.Member(id).Health == world.Healthy }
+	if found != nil && found.Equal && slices.ContainsFunc(found.Missing, serves) {
+		return nil
+	}
+	return found
+}
+
+// describeComparison returns its result in words.
+func describeComparison(h *heavy.Comparison, c world.Cluster) string {
+	switch {
+	case len(h.Missing) > 0 && h.OfKeys:
+		return "the keys of " + joinLabels(c, h.Missing, ", ") + " were not compared"
+	case len(h.Missing) > 0:
+		return "no HashKV from " + joinLabels(c, h.Missing, ", ")
+	case h.AllEqual() && h.OfKeys:
+		return "keys equal"
+	case h.AllEqual():
+		return fmt.Sprintf("HashKV equal at revision %d", h.Revision)
+	case h.OfKeys:
+		return "keys differ"
+	}
+	return fmt.Sprintf("HashKV differs at revision %d", h.Revision)
+}
+
+// joinLabels returns the names of the members with these IDs.
+func joinLabels(c world.Cluster, ids []string, separator string) string {
+	var names []string
+	for _, id := range ids {
+		if m := c.Member(id); m != nil {
+			names = append(names, c.UniqueLabel(*m))
+		}
+	}
+	return strings.Join(names, separator)
+}

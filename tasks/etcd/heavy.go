@@ -1,0 +1,78 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	dto "github.com/prometheus/client_model/go"
+	"google.golang.org/grpc"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
+)
+
+// This file gives package heavy its way to the members.
+
+func heavyOf(a *access.Cluster) heavy.Cluster {
+	return heavy.Cluster{
+		Look: a.Look,
+		Send: func(ctx context.Context, endpoint string, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
+			return (&Session{access: a}).SendTo(ctx, endpoint, limit, send)
+		},
+		ReadLoad: func(ctx context.Context, m world.Member) heavy.Load { return readLoad(ctx, a, m) },
+	}
+}
+
+// Heavy returns the way to the requests that clients can feel, such as hashes. It is for etcdplay's own task types.
+func (s *Session) Heavy() heavy.Cluster { return heavyOf(s.access) }
+
+// readLoad returns zero also for the metrics of a proxy or of another member.
+func readLoad(ctx context.Context, a *access.Cluster, member world.Member) heavy.Load {
+	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
+	defer cancel()
+	got, err := findMetrics(ctx, a, member.Endpoint, member.Host)
+	m := got.metrics
+	if err != nil || !slices.Contains(m.labelsOfSet("etcd_server_id", "server_id"), member.ID) {
+		return heavy.Load{}
+	}
+	var facts MemberFacts
+	facts.readHistory(m)
+	ofGo := m.value("go_memstats_sys_bytes") - m.value("go_memstats_heap_released_bytes")
+	return heavy.Load{
+		Started: m.value("process_start_time_seconds"), Keys: facts.Keys, Revisions: facts.Revisions,
+		Mapped:  int64(m.value("process_resident_memory_bytes") - ofGo),
+		Hashing: m.countHashes("grpc_server_started_total") > m.countHashes("grpc_server_handled_total"),
+	}
+}
+
+// hashLabel marks the lines of gRPC's metrics that count hashes. etcd counts a hash as handled when the work has ended,
+// even if the client has left long before.
+const hashLabel = `grpc_method="HashKV"`
+
+func (m metrics) countHashes(name string) (count float64) {
+	isOfHashes := func(l *dto.LabelPair) bool { return l.GetName() == "grpc_method" && l.GetValue() == "HashKV" }
+	for _, one := range m[name].GetMetric() {
+		if slices.ContainsFunc(one.Label, isOfHashes) {
+			count += valueOf(one)
+		}
+	}
+	return count
+}
+
+// ReadQuota returns the lowest quota of surveyed members in bytes, for a snapshot of any of them. It is zero if none is known.
+func ReadQuota(ctx context.Context, l engine.Look, members []world.Member) (lowest int64) {
+	a, err := access.New(l, Reach{Endpoints: lists.FlatMap(members, access.URLsOf)})
+	if err != nil {
+		return 0 // the snapshot fails with this error
+	}
+	for _, m := range readSpace(ctx, a, world.Cluster{Members: members}) {
+		if m.Quota > 0 && (lowest == 0 || m.Quota < lowest) {
+			lowest = m.Quota
+		}
+	}
+	return lowest
+}

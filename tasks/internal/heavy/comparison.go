@@ -1,0 +1,118 @@
+package heavy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+)
+
+// Comparison has a hash of the data of each voter.
+type Comparison struct {
+	Revision int64
+	// OfKeys says that the hashes are not HashKV, but sums of the current keys, each read at Revision or later.
+	// Such a sum does not include the older revisions of a key.
+	OfKeys  bool
+	By      map[string]Sum // by member ID
+	Missing []string       // IDs of the voters that have no hash, sorted
+}
+
+// Sum is the hash of one voter.
+type Sum struct {
+	Hash    uint32
+	Compact int64 // the compacted revision; only hashes with the same one are comparable
+	Behind  bool  // the member lacks the revision although it served a linearizable read
+}
+
+// DescribeMethod says in a few words what was compared.
+func (h *Comparison) DescribeMethod() string {
+	if h.OfKeys {
+		return fmt.Sprintf("keys read from revision %d on", h.Revision)
+	}
+	return fmt.Sprintf("HashKV at revision %d", h.Revision)
+}
+
+// AreAnswersEqual reports whether the voters that have a hash all have the same. That holds also if none has one.
+func (h *Comparison) AreAnswersEqual() bool {
+	return len(slices.Compact(slices.Collect(maps.Values(h.By)))) <= 1
+}
+
+// AllEqual reports whether the comparison includes all voters, and all have the same data.
+func (h *Comparison) AllEqual() bool {
+	return len(h.Missing) == 0 && len(h.By) > 0 && h.AreAnswersEqual()
+}
+
+// ListAnswered returns the IDs of the voters that gave a hash, sorted.
+func (h *Comparison) ListAnswered() []string { return slices.Sorted(maps.Keys(h.By)) }
+
+// IsComparable reports whether all hashes begin at the same compacted revision.
+func (h *Comparison) IsComparable() bool {
+	compacted := map[int64]bool{}
+	for _, got := range h.By {
+		if !got.Behind {
+			compacted[got.Compact] = true
+		}
+	}
+	return len(compacted) <= 1
+}
+
+// Outliers is the IDs of the voters with wrong data: those that have lost writes, however many
+// they are, else those that differ from the majority. It is nil if no majority has the same data.
+func (h *Comparison) Outliers() []string {
+	if behind := slices.DeleteFunc(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind }); len(behind) > 0 {
+		return behind
+	}
+	with := map[Sum][]string{}
+	for id, got := range h.By {
+		with[got] = append(with[got], id)
+	}
+	for same, ids := range with {
+		if 2*len(ids) > len(h.By)+len(h.Missing) {
+			return lists.Filter(h.ListAnswered(), func(id string) bool { return h.By[id] != same })
+		}
+	}
+	return nil
+}
+
+// Agreeing is the IDs of the voters with the hash that most have; nil if there is no such hash. Unlike for
+// outliers, voters that gave none or have lost writes do not count.
+func (h *Comparison) Agreeing() []string {
+	whole := lists.Filter(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind })
+	for _, id := range whole {
+		if same := lists.Filter(whole, func(other string) bool { return h.By[other] == h.By[id] }); 2*len(same) > len(whole) {
+			return same
+		}
+	}
+	return nil
+}
+
+// KeepComparable returns the largest group of hashes with the same compaction. The other voters count as missing.
+func (h *Comparison) KeepComparable() *Comparison {
+	if h.IsComparable() {
+		return h
+	}
+	hashed := lists.Filter(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind })
+	var largest []string
+	for _, id := range hashed {
+		group := lists.Filter(hashed, func(other string) bool { return h.By[other].Compact == h.By[id].Compact })
+		if len(group) > max(len(largest), 1) {
+			largest = group
+		}
+	}
+	kept := &Comparison{Revision: h.Revision, OfKeys: h.OfKeys, By: map[string]Sum{}, Missing: lists.Union(h.Missing, lists.Without(hashed, largest...))}
+	for id, got := range h.By {
+		if !slices.Contains(kept.Missing, id) {
+			kept.By[id] = got
+		}
+	}
+	return kept
+}
+
+// StandsAlone reports whether the hash of a voter differs from all hashes that it can be compared with.
+func (h *Comparison) StandsAlone(id string) bool {
+	own, hasAnswered := h.By[id]
+	others := lists.Filter(h.ListAnswered(), func(other string) bool { return other != id && h.By[other].Compact == own.Compact })
+	hasEqual := slices.ContainsFunc(others, func(other string) bool { return h.By[other] == own })
+	return own.Behind || (hasAnswered && len(others) > 0 && !hasEqual)
+}

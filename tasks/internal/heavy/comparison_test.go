@@ -1,0 +1,25 @@
+package heavy
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestOnlyTheSameCompactionCounts(t *testing.T) {
+	h := &Comparison{By: map[string]Sum{"a": {Hash: 1, Compact: 5}, "b": {Hash: 2, Compact: 5}, "c": {Hash: 3, Compact: 9}}}
+	kept := h.KeepComparable()
+	if !slices.Equal(kept.ListAnswered(), []string{"a", "b"}) || !slices.Equal(kept.Missing, []string{"c"}) {
+		t.Errorf("got %+v, want the hashes of a and b, and c as missing", kept)
+	}
+	if !h.StandsAlone("a") || h.StandsAlone("c") {
+		t.Error("want that a differs from b, and that c cannot be compared")
+	}
+}
+
+// However many members agree, those that have lost writes are the wrong ones.
+func TestOutliersAreThoseBehind(t *testing.T) {
+	h := Comparison{By: map[string]Sum{"a": {Behind: true}, "b": {Behind: true}, "c": {Hash: 7}}}
+	if got := h.Outliers(); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("got %q, want a and b", got)
+	}
+}
