@@ -19,6 +19,9 @@ type BackupPlace struct {
 	// RecordingWindow is how far back from its newest moment a continuous backup stays restorable; 0 means that Keep decides.
 	RecordingWindow time.Duration `json:",omitempty"`
 
+	// SkipsComparison switches the daily comparison of the members off, for all destinations of the cluster.
+	SkipsComparison bool `json:",omitempty"`
+
 	Keep   BackupKeep
 	MaxAge time.Duration // `check` warns when the newest good backup is older; 0 means never
 	Range  Range

@@ -43,6 +43,7 @@ func backupFields() []field {
 			"An omitted count has its default. If all counts are 0, no backup is removed."},
 		{name: "recording_window", ty: cty.String, kind: engine.Duration, def: "the time that keep covers, but at least 24h and at most 168h", doc: "How far back a continuous backup can be restored to any moment, counted from the newest recorded moment. " +
 			"Retention keeps the segments and backups of this time in addition to those that keep selects."},
+		{name: "compare_members", ty: cty.Bool, def: "true", doc: "Whether a backup compares the data of the members once a day. If any backup block has false, no backup compares them."},
 		{name: "max_age", ty: cty.String, check: checkMaxAge, def: "26h", doc: "etcdplay check warns if the newest good backup is older than this. \"0s\" disables the warning."},
 	}
 }
@@ -83,6 +84,9 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 		o.setDuration("max_age", &p.MaxAge)
 	}
 	o.setDuration("recording_window", &p.RecordingWindow)
+	if v, isWritten := o.values["compare_members"]; isWritten {
+		p.SkipsComparison = v.False()
+	}
 	if in := findBlock(o.Body, "s3"); in != nil { // readBlock reports a second one
 		p.S3 = r.readS3(in, place)
 	}

@@ -29,6 +29,7 @@ backup "nas" {
   directory = "/srv/backups"
 
   recording_window = "36h"
+  compare_members = false
 }
 backup "s3" {
   s3 {
@@ -59,7 +60,7 @@ notify "all" {
 	usual := engine.BackupKeep{Daily: 7, Weekly: 4, Monthly: 12}
 	want := []engine.BackupPlace{
 		{Name: "here", Directory: "/site/backups", Recipients: []string{key}, IdentityFiles: []string{"/home/op/backup.key", "/site/keys/old"}, Keep: engine.BackupKeep{Daily: 30, Weekly: 4}},
-		{Name: "nas", Host: "a", Directory: "/srv/backups", RecordingWindow: 36 * time.Hour, Keep: usual, MaxAge: 26 * time.Hour},
+		{Name: "nas", Host: "a", Directory: "/srv/backups", RecordingWindow: 36 * time.Hour, SkipsComparison: true, Keep: usual, MaxAge: 26 * time.Hour},
 		{Name: "s3", Keep: usual, MaxAge: 26 * time.Hour, S3: &engine.S3{
 			Bucket: "etcd-backups", Prefix: "prod", Endpoint: "https://s3.example.net:9000", PathStyle: &no, CAFile: "/site/pki/ca.pem",
 			CredentialsCommand: []string{"/site/keys.sh", "s3"}, ServerSideEncryption: "aws:kms", KMSKeyID: "alias/etcd",

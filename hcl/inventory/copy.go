@@ -179,6 +179,9 @@ func writeBackup(b *strings.Builder, p engine.BackupPlace) {
 	if p.KubernetesFiles {
 		b.WriteString("kubernetes_files = true\n")
 	}
+	if p.SkipsComparison {
+		b.WriteString("compare_members = false\n")
+	}
 	fmt.Fprintf(b, "keep = { hourly = %d, daily = %d, weekly = %d, monthly = %d }\n", p.Keep.Hourly, p.Keep.Daily, p.Keep.Weekly, p.Keep.Monthly)
 	writeDuration(b, "recording_window", p.RecordingWindow)
 	fmt.Fprintf(b, "max_age = %q\n", p.MaxAge)

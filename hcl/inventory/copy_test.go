@@ -95,6 +95,7 @@ backup "offsite" {
 
   kubernetes_files = true
   recording_window = "36h"
+  compare_members = false
 
   s3 {
     bucket           = "backups"

@@ -38,7 +38,7 @@ func Store() *engine.Type {
 		Doc: "Stores a snapshot as a backup, in the backup destination that a backup block of the inventory describes. The snapshot is compressed, and " +
 			"encrypted if the destination has recipients. The backup is named after the run, and exists only when all of it is stored " +
 			"and checked. After an interrupted upload, the next attempt sends the same bytes again, and an S3 storage gets only the missing ones. " +
-			"Once a day, the task then compares the HashKV of the voters, and records the result with the backup.",
+			"Once a day, the task then compares the data of the voters, and records the result with the backup, unless a backup block has compare_members = false.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.KeepsBackups,
 		Check: checkAcceptance, Observe: observeStore, Plan: planStore, Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,

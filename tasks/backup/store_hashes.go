@@ -54,7 +54,9 @@ const hashSetupTimeout = 10 * time.Second
 
 func updateHashes(ctx context.Context, l engine.Look, clusterID string, known sources.HashCheck) sources.HashCheck {
 	now := time.Now().UTC()
-	if known.IsRecent(now) && known.Difference == nil {
+	isSwitchedOff := slices.ContainsFunc(l.Cluster.Backups, func(p engine.BackupPlace) bool { return p.SkipsComparison })
+	isSettled := known.IsRecent(now) && known.IsFinished()
+	if known.Difference == nil && (isSettled || isSwitchedOff) {
 		return known
 	}
 	limited, cancel := context.WithTimeout(ctx, hashSetupTimeout)
@@ -65,16 +67,19 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	}
 	voters := lists.Filter(s.Cluster.Members, func(m world.Member) bool { return !m.Learner })
 	ids := slices.Sorted(slices.Values(lists.Map(voters, func(m world.Member) string { return m.ID })))
-	if len(l.Cluster.Backups) > 1 && isHashDue(known, ids, now) {
+	allServe := s.Cluster.Budget().Healthy == len(voters)
+	isDue := func() bool { return !isSwitchedOff && isHashDue(known, ids, allServe, now) }
+	if len(l.Cluster.Backups) > 1 && isDue() {
 		all, _ := List(limited, l, l.Cluster.Backups, l.Cluster.Name) // the task of a failed destination reports the error
 		known = known.Merge(MergeHashChecks(all, clusterID, now))
 	}
-	if isHashDue(known, ids, now) {
-		l.Say("comparing the data of the members, one at a time")
-		found := newHashCheck(s.CompareData(ctx), ids, now)
-		if found.LastEqual.IsZero() && found.Difference == nil && l.Warn != nil {
+	if isDue() {
+		l.Say("comparing the data of the members")
+		compared := s.CompareData(ctx)
+		found := newHashCheck(compared, ids, now)
+		if !found.IsFinished() && l.Warn != nil {
 			l.Warn("The data of the members was not compared",
-				"Not all voters returned a hash of the same revision and compaction. The backup is not affected. To compare now, run "+advice.Inline("check", "--hash")+".")
+				explainUnfinished(compared)+" The backup is not affected. To compare now, run "+advice.Inline("check", "--hash")+".")
 		}
 		known = known.Merge(found)
 	}
@@ -82,12 +87,25 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	return known
 }
 
-// isHashDue allows a second comparison on one day only if members were replaced after a difference.
-func isHashDue(known sources.HashCheck, voters []string, now time.Time) bool {
-	if known.Difference != nil {
-		return !known.IsRecent(now) || !slices.Equal(known.Voters, voters)
+func explainUnfinished(c *etcd.Comparison) string {
+	if c != nil && c.Unfinished != "" {
+		return engine.Capitalize(prose.OneLine(c.Unfinished)) + "."
 	}
-	return len(voters) > 1 && !known.IsRecent(now)
+	return "Not all voters returned a hash of the same revision and compaction."
+}
+
+// isHashDue allows a second comparison on one day only if it can finish what the first has not, or if members were
+// replaced after a difference.
+func isHashDue(known sources.HashCheck, voters []string, allServe bool, now time.Time) bool {
+	switch {
+	case known.Difference == nil && len(voters) < 2:
+		return false
+	case !known.IsRecent(now):
+		return true
+	case !known.IsFinished() && allServe:
+		return true
+	}
+	return known.Difference != nil && !slices.Equal(known.Voters, voters)
 }
 
 // newHashCheck takes a comparison, which is nil if it was interrupted.

@@ -18,17 +18,21 @@ func TestHashesAreComparedDaily(t *testing.T) {
 		after  time.Duration
 		want   bool
 	}{
-		"after midnight":      {equal, voters, 2 * time.Hour, false},
-		"a little early":      {equal, voters, 23 * time.Hour, true},
-		"after a failure":     {nil, voters, time.Minute, false},
-		"after a difference":  {different, voters, time.Minute, false},
-		"after a repair":      {different, replaced, time.Minute, true},
-		"another replacement": {equal, replaced, time.Minute, false},
-		"one member":          {equal, voters[:1], 48 * time.Hour, false},
+		"after midnight":       {equal, voters, 2 * time.Hour, false},
+		"a little early":       {equal, voters, 23 * time.Hour, true},
+		"after a failure":      {nil, voters, time.Minute, true},
+		"after a missing hash": {&etcd.Comparison{Equal: true, Missing: voters[:1]}, voters, time.Minute, true},
+		"after a difference":   {different, voters, time.Minute, false},
+		"after a repair":       {different, replaced, time.Minute, true},
+		"another replacement":  {equal, replaced, time.Minute, false},
+		"one member":           {equal, voters[:1], 48 * time.Hour, false},
 	} {
-		if got := isHashDue(newHashCheck(c.last, voters, night), c.voters, night.Add(c.after)); got != c.want {
+		if got := isHashDue(newHashCheck(c.last, voters, night), c.voters, true, night.Add(c.after)); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
+	}
+	if isHashDue(newHashCheck(nil, voters, night), voters, false, night.Add(time.Minute)) {
+		t.Error("each backup compares the members again while a voter is down")
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// HashCheck is what the daily comparisons of the voters' HashKV have found so far. Backup records store this type.
+// HashCheck is what the daily comparisons of the voters' data have found so far. Backup records store this type.
 type HashCheck struct {
 	Attempted time.Time `json:"attempted"` // when the last comparison began, with or without a result
 	Voters    []string  `json:"voters"`    // their IDs at that time, sorted
@@ -29,6 +29,12 @@ type HashDifference struct {
 func (c HashCheck) IsRecent(now time.Time) bool {
 	const day = 24 * time.Hour
 	return c.Attempted.Truncate(day).Equal(now.Truncate(day)) || now.Sub(c.Attempted).Abs() < day/2
+}
+
+// IsFinished reports whether the last comparison has found a difference, or the same data on all voters.
+func (c HashCheck) IsFinished() bool {
+	hasDiffered := c.Difference != nil && !c.Difference.Time.Before(c.Attempted)
+	return hasDiffered || !c.LastEqual.Before(c.Attempted)
 }
 
 // Suspects reports whether the member with this ID may have wrong data.

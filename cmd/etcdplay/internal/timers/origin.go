@@ -141,6 +141,9 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 		if b.RecordingWindow != 0 {
 			text += fmt.Sprintln("recording_window", b.RecordingWindow)
 		}
+		if b.SkipsComparison {
+			text += "compare_members false\n"
+		}
 		if keepsBackups {
 			parts[partPlaces] = append(parts[partPlaces], text)
 		}

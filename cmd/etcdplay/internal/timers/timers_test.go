@@ -122,6 +122,7 @@ func TestCompare(t *testing.T) {
 		}, "cluster ID, members"},
 		{func(s *Subject) { s.Cluster.Backups[0].Keep.Daily = 3 }, "backup blocks"},
 		{func(s *Subject) { s.Cluster.Backups[0].RecordingWindow = time.Hour }, "backup blocks"},
+		{func(s *Subject) { s.Cluster.Backups[0].SkipsComparison = true }, "backup blocks"},
 		{func(s *Subject) { s.Notices = []engine.Notice{{Name: "ops"}} }, "notify blocks"},
 		// Another operator, and then another cluster of the same name.
 		{func(s *Subject) {
