@@ -36,7 +36,7 @@ func (c *cluster) setCache(ctx context.Context, state cacheState) error {
 	for n := 1; n <= 3; n++ {
 		pid, err := c.findEtcd(ctx, n)
 		if err == nil && pid != 0 {
-			err = setCacheOf(c.hostPath(n, databaseFile), pid, state)
+			err = c.setCacheOf(ctx, n, pid, state)
 		}
 		if err != nil {
 			return fmt.Errorf("the database of member %d is not %s: %w", n, state, err)
@@ -57,15 +57,15 @@ func (c *cluster) findEtcd(ctx context.Context, n int) (int, error) {
 	return 0, err
 }
 
-// setCacheOf changes the state of a database that the process has mapped, and verifies the result.
-func setCacheOf(path string, pid int, state cacheState) error {
-	db, err := os.Open(path)
+// setCacheOf changes the state of the database of a host's etcd, which has this process ID, and verifies the result.
+func (c *cluster) setCacheOf(ctx context.Context, n, pid int, state cacheState) error {
+	db, err := os.Open(c.hostPath(n, databaseFile))
 	if err != nil {
 		return err
 	}
 	defer db.Close()
 	if state == cached {
-		_, err = io.Copy(io.Discard, db)
+		err = c.load(ctx, n, db)
 	} else {
 		err = errors.Join(pageOut(pid), unix.Fadvise(int(db.Fd()), 0, 0, unix.FADV_DONTNEED))
 	}
@@ -77,6 +77,15 @@ func setCacheOf(path string, pid int, state cacheState) error {
 	if err == nil && !isReached {
 		return fmt.Errorf("%d %% of it are in the page cache", percent)
 	}
+	return err
+}
+
+// load leaves a database as etcd has it after its start: cached, and mapped. The hash makes etcd touch each page.
+func (c *cluster) load(ctx context.Context, n int, db *os.File) error {
+	if _, err := io.Copy(io.Discard, db); err != nil {
+		return err
+	}
+	_, err := c.clients[n].HashKV(ctx, clientURL(n), 0)
 	return err
 }
 
