@@ -128,7 +128,7 @@ var layers = []layer{
 	{path: "tasks/internal/defrag", ours: append([]string{"tasks/configure", "tasks/etcdunit", "tasks/internal/survey", "tasks/onhost", "engine/conn/local"}, tasksMay...), others: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	{path: "tasks/internal/keys", ours: append([]string{"engine/journal", "tasks/backup", "tasks/etcd", "tasks/internal/keysource"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/internal/keysource", ours: append([]string{"engine/conn/local", "tasks/backup", "tasks/etcd", "tasks/internal/packing"}, tasksMay...), others: append([]string{"golang.org/x/sync", "golang.org/x/text"}, taskLibraries...)},
-	{path: "tasks/internal/keydiff", ours: []string{"engine/world", "tasks/internal", "tasks/internal/heavy", "tasks/internal/keyset"}, others: []string{"go.etcd.io/etcd/api/v3", "google.golang.org/grpc"}},
+	{path: "tasks/internal/keydiff", ours: []string{"engine/world", "tasks/internal", "tasks/internal/heavy", "tasks/internal/keyset"}, others: []string{"go.etcd.io/etcd/api/v3"}},
 	{path: "tasks/internal/keyset", ours: []string{"engine/size"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/internal/recorder", ours: append([]string{"engine/journal", "tasks/etcd"}, tasksMay...), others: append([]string{"filippo.io/age", "google.golang.org/protobuf"}, taskLibraries...)},
 	{path: "tasks/internal/rebuild", ours: []string{"tasks/internal", "tasks/internal/keyset", "tasks/internal/segment", "tasks/onhost"}, others: []string{"go.etcd.io/", "google.golang.org/protobuf"}},

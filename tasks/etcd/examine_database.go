@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
-	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
-	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
 // DatabaseFacts is what a snapshot shows of a member that serves. A comparison with other members cannot show it if
@@ -73,38 +67,12 @@ func (d *DatabaseFacts) read(ctx context.Context, s *Session, m world.Member, li
 	if m.Size > int64(limit.Seconds()*snapshotRate) {
 		return fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash"))
 	}
-	f, err := keyset.CreateScratch()
+	report, err := s.Heavy().ReadDatabase(ctx, m, func(etcddb.Row) error { return nil })
 	if err != nil {
 		return err
 	}
-	defer f.Close() // it has no name, so this frees its space
-	report := func(done, total int64) {
-		if total > littleData && s.access.Look.Say != nil {
-			s.access.Look.Say("reading the database of the leader, %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
-		}
-	}
-	quota := m.Quota
-	if quota == 0 && m.InUse > heavy.Tiny { // else the snapshot takes only a moment
-		quota = readQuota(ctx, s.access, m)
-	}
-	var received int64
-	err = s.SendTo(ctx, m.Endpoint, limit, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
-		received, err = heavy.ReceiveScratch(s.AddLogin(ctx, cc), cc, quota, f, report)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	db, err := etcddb.Open(f, received, "the snapshot")
-	if err != nil {
-		return err
-	}
-	checked, err := db.Check(ctx, io.Discard, func(etcddb.Row) error { return nil })
-	if err != nil {
-		return err
-	}
-	d.Missing = checked.Missing
-	return d.compareIndexes(ctx, s, m.Endpoint, checked.Applied)
+	d.Missing = report.Missing
+	return d.compareIndexes(ctx, s, m.Endpoint, report.Applied)
 }
 
 // compareIndexes asks the member again only if its database seems to be ahead of the survey, as it is after any write.

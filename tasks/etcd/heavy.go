@@ -3,10 +3,8 @@ package etcd
 import (
 	"context"
 	"slices"
-	"time"
 
 	dto "github.com/prometheus/client_model/go"
-	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -18,11 +16,9 @@ import (
 // This file gives package heavy its way to the members.
 
 func heavyOf(a *access.Cluster) heavy.Cluster {
+	s := &Session{access: a}
 	return heavy.Cluster{
-		Look: a.Look,
-		Send: func(ctx context.Context, endpoint string, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
-			return (&Session{access: a}).SendTo(ctx, endpoint, limit, send)
-		},
+		Look: a.Look, Send: s.SendTo, AddLogin: s.AddLogin,
 		ReadLoad: func(ctx context.Context, m world.Member) heavy.Load { return readLoad(ctx, a, m) },
 	}
 }
@@ -30,20 +26,20 @@ func heavyOf(a *access.Cluster) heavy.Cluster {
 // Heavy returns the way to the requests that clients can feel, such as hashes. It is for etcdplay's own task types.
 func (s *Session) Heavy() heavy.Cluster { return heavyOf(s.access) }
 
-// readLoad returns zero also for the metrics of a proxy or of another member.
+// readLoad ignores the metrics of a proxy or of another member. Without metrics, the host's settings may have the quota.
 func readLoad(ctx context.Context, a *access.Cluster, member world.Member) heavy.Load {
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
 	got, err := findMetrics(ctx, a, member.Endpoint, member.Host)
 	m := got.metrics
 	if err != nil || !slices.Contains(m.labelsOfSet("etcd_server_id", "server_id"), member.ID) {
-		return heavy.Load{}
+		return heavy.Load{Quota: got.configuredQuota}
 	}
 	var facts MemberFacts
 	facts.readHistory(m)
 	ofGo := m.value("go_memstats_sys_bytes") - m.value("go_memstats_heap_released_bytes")
 	return heavy.Load{
-		Started: m.value("process_start_time_seconds"), Keys: facts.Keys, Revisions: facts.Revisions,
+		Started: m.value("process_start_time_seconds"), Keys: facts.Keys, Revisions: facts.Revisions, Quota: m.quota(),
 		Mapped:  int64(m.value("process_resident_memory_bytes") - ofGo),
 		Hashing: m.countHashes("grpc_server_started_total") > m.countHashes("grpc_server_handled_total"),
 	}

@@ -59,7 +59,7 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+progress.AtSlowRate(4*heavy.LargestInUse(model.Members)))
 	defer cancel()
-	d := keydiff.CompareMembers(ctx, &Session{Cluster: model, access: acc}, leaving, staying[0])
+	d := keydiff.CompareMembers(ctx, heavyOf(acc), leaving, staying[0])
 	if d.Relate(isOutvoted).Covers() {
 		return engine.Loss{}
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
 // EveryKey is the first key. As the end of a range, it means that the range has no end.
@@ -31,6 +32,17 @@ func ReadKeys(ctx context.Context, ask Ranger, first, end []byte, revision int64
 	return func(yield func(*mvccpb.KeyValue, error) bool) {
 		newPager(first, end).readAll(ctx, ask, revision)(yield)
 	}
+}
+
+// ReadAllKeys yields all keys that a member had at a revision, sorted by name.
+func (c Cluster) ReadAllKeys(ctx context.Context, m world.Member, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
+	ask := c.askMember(m, pageTimeout)
+	return ReadKeys(ctx, func(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (*pb.RangeResponse, error) {
+		if m.InUse >= progress.Large {
+			c.say("looking for the keys that differ")
+		}
+		return ask(ctx, q, options...)
+	}, []byte(EveryKey), []byte(EveryKey), revision)
 }
 
 // SumKeys reads all keys that the member at an endpoint had at a revision. It returns the sum of their CRC-32, each
@@ -64,7 +76,7 @@ func (c Cluster) askAt(endpoint string, limit time.Duration) Ranger {
 	}
 }
 
-// askMember is askAt for the endpoint of a member, with CheckSender.
+// askMember is askAt for the endpoint of a member, with checkSender.
 func (c Cluster) askMember(m world.Member, limit time.Duration) Ranger {
 	ask := c.askAt(m.Endpoint, limit)
 	return func(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (*pb.RangeResponse, error) {
@@ -72,12 +84,12 @@ func (c Cluster) askMember(m world.Member, limit time.Duration) Ranger {
 		if err != nil {
 			return nil, err
 		}
-		return page, CheckSender(m, page.Header)
+		return page, checkSender(m, page.Header)
 	}
 }
 
-// CheckSender refuses the answer of another member, as from behind a load balancer. It would hide a difference.
-func CheckSender(m world.Member, h *pb.ResponseHeader) error {
+// checkSender refuses the answer of another member, as from behind a load balancer. It would hide a difference.
+func checkSender(m world.Member, h *pb.ResponseHeader) error {
 	if strconv.FormatUint(h.GetMemberId(), 16) != m.ID {
 		return fmt.Errorf("another member than %s answers at %s", m.Label(), m.Endpoint)
 	}

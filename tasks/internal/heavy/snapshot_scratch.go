@@ -11,6 +11,11 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -20,19 +25,52 @@ var ErrNoRoom = errors.New("the snapshot would take more than half of the free s
 // scratchPatience is how long a member may send nothing.
 const scratchPatience = time.Minute
 
+// snapshotTimeout is for a large database. A member that sends nothing is noticed earlier.
+const snapshotTimeout = 2 * time.Hour
+
+// ReadDatabase receives a member's snapshot into a temporary file, and checks it as etcddb.Database.Check does.
+func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(etcddb.Row) error) (etcddb.Report, error) {
+	f, err := keyset.CreateScratch()
+	if err != nil {
+		return etcddb.Report{}, err
+	}
+	defer f.Close()                     // it has no name, so this frees its space
+	if m.Quota == 0 && m.InUse > Tiny { // a tiny snapshot takes only a moment
+		m.Quota = c.ReadLoad(ctx, m).Quota
+	}
+	report := func(done, total int64) {
+		if total >= progress.Large {
+			c.say("reading the database of %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
+		}
+	}
+	var received int64
+	err = c.Send(ctx, m.Endpoint, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+		received, err = ReceiveScratch(c.AddLogin(ctx, cc), cc, m.Quota, f, report)
+		return err
+	})
+	if err != nil {
+		return etcddb.Report{}, err
+	}
+	db, err := etcddb.Open(f, received, "the snapshot")
+	if err != nil {
+		return etcddb.Report{}, err
+	}
+	return db.Check(ctx, io.Discard, visit)
+}
+
 // ReceiveScratch replaces the content of a temporary file by the snapshot of a member. See WithinQuota.
-func ReceiveScratch(ctx context.Context, cc *grpc.ClientConn, quota int64, f *os.File, report Progress) (size int64, err error) {
+func ReceiveScratch(ctx context.Context, cc *grpc.ClientConn, quota int64, f *os.File, report Progress) (received int64, err error) {
 	// Nobody needs the file on disk. But the kernel would write it in bursts, which delay the WAL of a member on that disk.
 	stopSyncing := onhost.KeepSyncing(f.Sync)
 	defer func() { err = cmp.Or(err, stopSyncing()) }()
 	err = WithinQuota(ctx, cc, quota, report, func(ctx context.Context, p Permit, report Progress) (err error) {
-		size, err = receiveInto(ctx, p, cc, f, report)
+		received, err = receiveInto(ctx, p, cc, f, report)
 		return err
 	})
-	return size, err
+	return received, err
 }
 
-func receiveInto(ctx context.Context, p Permit, cc *grpc.ClientConn, f *os.File, report Progress) (size int64, err error) {
+func receiveInto(ctx context.Context, p Permit, cc *grpc.ClientConn, f *os.File, report Progress) (received int64, err error) {
 	if err := f.Truncate(0); err != nil {
 		return 0, err
 	}
@@ -49,18 +87,18 @@ func receiveInto(ctx context.Context, p Permit, cc *grpc.ClientConn, f *os.File,
 		block, left, err := next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return size, nil
+			return received, nil
 		case err != nil:
 			return 0, err
-		case size+int64(len(block))+left > room:
+		case received+int64(len(block))+left > room:
 			return 0, ErrNoRoom
 		}
 		silence.Reset(scratchPatience)
-		if _, err := f.WriteAt(block, size); err != nil {
+		if _, err := f.WriteAt(block, received); err != nil {
 			return 0, err
 		}
-		size += int64(len(block))
-		report(size, size+left)
+		received += int64(len(block))
+		report(received, received+left)
 	}
 }
 

@@ -21,12 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
 
-// etcd has two ways to give out its history. A watch makes the member read all revisions since the watch's first,
-// again and again, and no write passes meanwhile. A snapshot delays no write, and has every revision. So a watch is
-// only for a user without the role root, which a snapshot needs.
-
-// watchedRevisions is how far back such a watch begins.
-const watchedRevisions = 10000
+// The history comes from a snapshot, and only without one from a short watch. Package heavy has the reason.
 
 const (
 	watchTimeout    = 5 * time.Minute
@@ -45,9 +40,13 @@ func (o *Opener) readLiveHistory(ctx context.Context) (h *keyset.History, notes 
 	o.Look.Say("reading %s", historyTitle)
 	db, err := o.readPastFromSnapshot(ctx, live)
 	h, notes = db.history, db.warnings
-	if errors.Is(err, conn.ErrNotPermitted) { // the refusal of a snapshot is not one of package rpctypes
+	if heavy.IsSnapshotRefused(err) {
+		why := "without the role root"
+		if !errors.Is(err, conn.ErrNotPermitted) {
+			why = fmt.Sprintf("without a snapshot (%v)", err)
+		}
 		for err = ErrNotInHistory; errors.Is(err, ErrNotInHistory); { // a compaction meanwhile leaves a shorter history
-			h, notes, err = o.readPastFromWatch(ctx, live)
+			h, notes, err = o.readPastFromWatch(ctx, live, why)
 		}
 	}
 	if err != nil {
@@ -72,10 +71,10 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (datab
 	err = live.Send(ctx, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
 		_, err := heavy.ReceiveScratch(live.AddLogin(ctx, cc), cc, quota, f, o.Look.Progress)
 		switch {
-		case errors.As(err, new(*os.PathError)), errors.Is(err, heavy.ErrNoRoom):
+		case errors.As(err, new(*os.PathError)):
 			final = fmt.Errorf("cannot keep a snapshot of the cluster to read its history: %w. Free up space there, or set TMPDIR to another directory", err)
-		case errors.Is(err, heavy.ErrQuota):
-			final = fmt.Errorf("cannot read the history of the cluster, because %w. A backup can be read instead", err)
+		case heavy.IsSnapshotRefused(err):
+			final = err
 		default:
 			return err
 		}
@@ -87,15 +86,16 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (datab
 	return o.readDatabase(ctx, f, "the snapshot that the cluster has sent")
 }
 
-func (o *Opener) readPastFromWatch(ctx context.Context, live *Cluster) (h *keyset.History, notes []string, err error) {
+// readPastFromWatch takes why there is no snapshot, as the beginning of a sentence.
+func (o *Opener) readPastFromWatch(ctx context.Context, live *Cluster, why string) (h *keyset.History, notes []string, err error) {
 	oldest, newest, err := live.FindRevisions(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	since := max(oldest, newest-watchedRevisions)
+	since := max(oldest, newest-heavy.WatchedRevisions)
 	if since > oldest {
-		notes = append(notes, fmt.Sprintf("revisions %d to %d were not searched: without the role root, the history is read by a watch, "+
-			"which would stall writes if it began earlier. You can still name one of those revisions as the source", oldest, since))
+		notes = append(notes, fmt.Sprintf("revisions %d to %d were not searched: %s, the history is read by a watch, "+
+			"which would stall writes if it began earlier. You can still name one of those revisions as the source", oldest, since, why))
 	}
 	d, err := o.beginDraft()
 	if err != nil {

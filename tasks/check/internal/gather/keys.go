@@ -56,7 +56,7 @@ func (g *Reading) compareMembers(ctx context.Context, suspect, kept world.Member
 	if err != nil {
 		return keydiff.Difference{Unread: prose.OneLine(err.Error()), TimedOut: ctx.Err() != nil}
 	}
-	return keydiff.CompareMembers(ctx, s, suspect, kept)
+	return keydiff.CompareMembers(ctx, s.Heavy(), suspect, kept)
 }
 
 // chooseSuspects returns the serving voters that have lost writes or are outvoted, and the voter whose data they would
