@@ -61,7 +61,9 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	}
 	limited, cancel := context.WithTimeout(ctx, hashSetupTimeout)
 	defer cancel()
-	s, err := etcd.OpenSession(limited, l)
+	withFixedTime := l
+	withFixedTime.Extend = nil
+	s, err := etcd.OpenSession(limited, withFixedTime)
 	if err != nil || s.Cluster.ID != clusterID { // a backup needs no quorum, but a comparison does
 		return known
 	}
@@ -75,7 +77,7 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	}
 	if isDue() {
 		l.Say("comparing the data of the members")
-		compared := s.CompareData(ctx)
+		compared := compareInTime(ctx, l, s)
 		found := newHashCheck(compared, ids, now)
 		if !found.IsFinished() && l.Warn != nil {
 			l.Warn("The data of the members was not compared",
@@ -85,6 +87,19 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	}
 	warnOfDifference(l, s.Cluster, known.Difference)
 	return known
+}
+
+// comparisonTimeout limits how long the comparison keeps a stored snapshot from becoming a backup, by its record.
+const comparisonTimeout = time.Hour
+
+// compareInTime gives up early if the time will not suffice. The session must not be able to extend that time.
+func compareInTime(ctx context.Context, l engine.Look, s *etcd.Session) *etcd.Comparison {
+	if l.Extend != nil {
+		l.Extend(comparisonTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, comparisonTimeout)
+	defer cancel()
+	return s.CompareData(ctx)
 }
 
 func explainUnfinished(c *etcd.Comparison) string {

@@ -20,8 +20,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
-// This file compares members without a hash. A read of keys delays no write, however slow the disk is, and keeps no
-// transaction open for long. One member, the guide, is asked for a page at its newest revision. The others are asked for
+// This file compares members without a hash. Writes wait only while a member counts the keys of a page, however slow its
+// disk is, and no transaction stays open for long. One member, the guide, is asked for a page at its newest revision. The others are asked for
 // the same range at that revision. So a compaction can spoil only one page, however long the comparison takes.
 
 const (
@@ -31,6 +31,13 @@ const (
 	mostCompactions = 20
 	// sampleTime is how long the comparison runs before its remaining time is judged.
 	sampleTime = 2 * time.Second
+	// longestSample is after how long that judgement is final.
+	longestSample = 30 * time.Second
+
+	// A member builds a whole page in its memory, and a page after many small values may meet large ones. So a database
+	// above mostBuilt bytes is read in pages of at most cautiousKeys.
+	mostBuilt    = 256 << 20
+	cautiousKeys = 1000
 )
 
 var errBehind = errors.New("the member lacks a revision that another member has")
@@ -55,6 +62,9 @@ func (k *comparer) compareKeys(ctx context.Context) (*Comparison, error) {
 		pager: newPager([]byte(EveryKey), []byte(EveryKey)), begun: time.Now(),
 	}
 	c.result.OfKeys = true
+	if LargestInUse(c.members) > mostBuilt {
+		c.pager.most = cautiousKeys
+	}
 	defer k.say("")
 	if err := c.run(ctx); err != nil {
 		return c.result, k.explainUnfinished(c.result, err)
@@ -92,7 +102,7 @@ func (c *keyComparison) comparePage(ctx context.Context) error {
 			return ctx.Err()
 		case errors.Is(cause, conn.ErrNotPermitted):
 			return *lists.Find(all, func(err error) bool { return errors.Is(err, conn.ErrNotPermitted) })
-		case errors.Is(cause, errBehind):
+		case errors.Is(cause, errBehind) && failures > 0: // a single read can be stale after a pause (etcd#20418)
 			c.dropBehind(errs)
 			return nil
 		case errors.Is(cause, rpctypes.ErrCompacted):
@@ -196,8 +206,9 @@ func (c *keyComparison) noteProgress(ctx context.Context) error {
 	}
 	needed := time.Duration(float64(took)/share) - took
 	deadline, isLimited := ctx.Deadline()
-	// The first pages are the slowest, so a comparison uses a tenth of its time before it gives up.
-	isHopeless := isLimited && needed > time.Until(deadline) && 10*took > deadline.Sub(c.begun)
+	// The first pages are the slowest, so a comparison uses a part of its time before it gives up.
+	isSampled := took > min(deadline.Sub(c.begun)/10, longestSample)
+	isHopeless := isLimited && isSampled && needed > time.Until(deadline)
 	if isHopeless && c.Look.Extend == nil {
 		return fmt.Errorf("that takes about %s more, and the time is too short", progress.FormatDuration(needed.Round(time.Second)))
 	}

@@ -123,8 +123,8 @@ func TestLeaderCountsOnlyPages(t *testing.T) {
 		for _, m := range c.members {
 			m.data = newRangeServer(drawNames("nested", 4*mostCounted), 1)
 		}
-		if c.compareEqual(t); c.members[0].counted > pageKeys {
-			t.Errorf("the leader has counted %d keys for one request, want at most %d", c.members[0].counted, pageKeys)
+		if c.compareEqual(t); c.members[0].counted > cautiousKeys {
+			t.Errorf("the leader has counted %d keys for one request, want at most %d", c.members[0].counted, cautiousKeys)
 		}
 	})
 }
@@ -141,7 +141,7 @@ func refuseEach(n, after int, err error) func(*pb.RangeRequest) error {
 }
 
 func TestKeysOutlastTrouble(t *testing.T) {
-	for name, err := range map[string]error{"compactions": rpctypes.ErrGRPCCompacted, "elections": rpctypes.ErrGRPCLeaderChanged} {
+	for name, err := range map[string]error{"compactions": rpctypes.ErrGRPCCompacted, "elections": rpctypes.ErrGRPCLeaderChanged, "stale reads": rpctypes.ErrGRPCFutureRev} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			c.evict()
 			c.members[2].refuse = refuseEach(2, 0, err)

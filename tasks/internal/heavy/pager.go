@@ -35,13 +35,16 @@ const (
 type pager struct {
 	next, end []byte
 	limit     int64
-	depth     int // zero for the whole rest
-	misses    int // ranges in a row that had few keys
+	most      int64 // that limit can become
+	depth     int   // zero for the whole rest
+	misses    int   // ranges in a row that had few keys
 	isDone    bool
 }
 
 // newPager begins with a small page, since the size of the values is not known yet.
-func newPager(first, end []byte) *pager { return &pager{next: first, end: end, limit: 16} }
+func newPager(first, end []byte) *pager {
+	return &pager{next: first, end: end, limit: 16, most: pageKeys}
+}
 
 func (p *pager) readAll(ctx context.Context, ask Ranger, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
 	return keyset.Stream(func(yield func(*mvccpb.KeyValue) bool) error {
@@ -116,7 +119,7 @@ func (p *pager) advance(q *pb.RangeRequest, page *pb.RangeResponse, took time.Du
 	}
 	fitsBytes := 1 + p.limit*pageBytes/size
 	fitsTime := max(p.limit*int64(pageTime)/int64(max(took, 1)), fewestKeys)
-	p.limit = min(fitsBytes, fitsTime, 4*p.limit, pageKeys)
+	p.limit = min(fitsBytes, fitsTime, 4*p.limit, p.most)
 	p.misses = 0
 	if page.Count > mostCounted {
 		first, last := page.Kvs[0].Key, page.Kvs[len(page.Kvs)-1].Key

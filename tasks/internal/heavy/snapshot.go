@@ -15,7 +15,7 @@ type Stream func() (block []byte, left int64, err error)
 
 // Permit allows one transfer of a snapshot. It comes from WithinQuota, and may be sent to a process on another host.
 type Permit struct {
-	// Limit is the deadline of the request, which etcd enforces even if this process is stalled; zero means none.
+	// Limit is the deadline of the request, which holds even if this process is stalled; zero means none. See NeedsRelay.
 	Limit time.Duration `json:"limit,omitempty"`
 }
 

@@ -12,6 +12,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -89,22 +91,35 @@ type space struct {
 func readSpace(ctx context.Context, cc *grpc.ClientConn, quota int64) (space, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	status, err := pb.NewMaintenanceClient(cc).Status(ctx, &pb.StatusRequest{})
+	state, err := pb.NewMaintenanceClient(cc).Status(ctx, &pb.StatusRequest{})
 	if err != nil {
 		return space{}, err
 	}
-	s := space{size: status.DbSize, inUse: status.DbSizeInUse, quota: quota}
-	s.hasAlarm = slices.ContainsFunc(status.Errors, func(text string) bool { return strings.Contains(text, world.NoSpace) })
+	return newSpace(state, quota), nil
+}
+
+func newSpace(state *pb.StatusResponse, quota int64) space {
+	s := space{size: state.DbSize, inUse: state.DbSizeInUse, quota: quota}
+	s.hasAlarm = slices.ContainsFunc(state.Errors, func(text string) bool { return strings.Contains(text, world.NoSpace) })
 	switch {
-	case status.DbSizeQuota != 0: // from etcd 3.6 on
-		s.quota = status.DbSizeQuota
+	case state.DbSizeQuota != 0: // from etcd 3.6 on
+		s.quota = state.DbSizeQuota
 	case quota != 0:
 	case s.size < defaultQuota:
 		s.quota = defaultQuota
 	default:
 		s.quota = advisedQuota
 	}
-	return s, nil
+	return s
+}
+
+// NeedsRelay reports whether a process on the member's host should open the snapshot, so that the Permit holds even if
+// this process is stalled. With TLS, etcd usually serves gRPC through its HTTP server, and then ignores the deadline of
+// a stream that nobody reads. quota is that of WithinQuota.
+func NeedsRelay(endpoint string, state *pb.StatusResponse, quota int64) bool {
+	s := newSpace(state, quota)
+	isNearQuota := s.canFillUp() && 2*s.inUse >= s.quota
+	return isNearQuota && strings.HasPrefix(endpoint, "https:")
 }
 
 // canFillUp is false without a quota, and for a database that is full already.
@@ -169,7 +184,8 @@ func (a *attempt) run(outer context.Context, report Progress, transfer Transfer)
 		a.noteProgress(done, total)
 		report(done, total)
 	})
-	wasEnded := ctx.Err() != nil || time.Since(begun) >= a.limit
+	hasExpired := status.Code(err) == codes.DeadlineExceeded || (a.hasBegun() && time.Since(begun) >= a.limit)
+	wasEnded := ctx.Err() != nil || hasExpired
 	isOfFile := errors.As(err, new(*fs.PathError))
 	cut()
 	if err != nil && wasEnded && outer.Err() == nil && !isOfFile {
@@ -179,6 +195,12 @@ func (a *attempt) run(outer context.Context, report Progress, transfer Transfer)
 	stopAsking()
 	watching.Wait()
 	return err
+}
+
+func (a *attempt) hasBegun() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !a.firstBytes.IsZero()
 }
 
 func (a *attempt) noteProgress(done, total int64) {
@@ -220,8 +242,8 @@ func (a *attempt) takeSample(ctx context.Context, cut func()) {
 func (a *attempt) chooseNextLimit() time.Duration {
 	needed := margin * a.last.estimateTotal()
 	switch {
-	case a.last.took < shortestSample: // this process was stalled, and the same limit may be enough
-		return a.limit
+	case a.last.took < shortestSample: // this process was stalled, or the round trip has used up a short limit
+		return max(a.limit, min(margin*a.limit, sampleTime))
 	case a.last.took < sampleTime: // so short a sample may have missed the writers, and justifies only a longer one
 		return min(needed, margin*sampleTime)
 	}
@@ -241,5 +263,5 @@ func (a *attempt) explain() error {
 	return engine.Tag(fmt.Errorf("the snapshot was given up to prevent the alarm NOSPACE: the member uses %s of its quota of %s, and %s. "+
 		"Free up space with %s, raise the quota with %s, or try again from a machine near the members when clients write less",
 		size.Format(a.before.inUse), size.Format(a.before.quota), cause, advice.Run("free-space"),
-		advice.Run("configure", fmt.Sprintf("set=quota-backend-bytes=%dGiB", 2*a.before.quota>>30+1))), ErrQuota)
+		advice.Run("configure", fmt.Sprintf("set=quota-backend-bytes=%dGiB", a.before.quota>>30+2))), ErrQuota)
 }

@@ -8,6 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/etcdplay/etcdplay/engine"
 )
 
@@ -84,7 +87,7 @@ func (s *sender) transfer(ctx context.Context, p Permit, report Progress) error 
 			s.awaitProcess()
 		}
 		if p.Limit > 0 && time.Since(begun) >= p.Limit {
-			return context.DeadlineExceeded
+			return status.Error(codes.DeadlineExceeded, "the limit is over")
 		}
 		report(int64(done), s.size)
 		if !engine.Sleep(ctx, step) {
@@ -133,9 +136,14 @@ func TestSnapshotStaysWithinQuota(t *testing.T) {
 }
 
 func TestOtherErrorsOfSnapshotStay(t *testing.T) {
-	s, refusal := &sender{space: space{size: 1e9, quota: 2e9}}, errors.New("permission denied")
-	err := withinQuota(t.Context(), s.read, nil, func(context.Context, Permit, Progress) error { return refusal })
-	if err != refusal {
-		t.Errorf("got %v, want %v", err, refusal)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s, failure := &sender{space: space{size: 1e9, quota: 2e9}}, errors.New("the relay cannot be reached")
+		err := withinQuota(t.Context(), s.read, nil, func(_ context.Context, p Permit, _ Progress) error {
+			time.Sleep(2 * p.Limit)
+			return failure
+		})
+		if err != failure {
+			t.Errorf("got %v, want %v", err, failure)
+		}
+	})
 }

@@ -47,7 +47,7 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.HashMissing:
 		if w.Data.Unfinished != "" {
 			return say("The comparison of the data was not finished: "+prose.OneLine(w.Data.Unfinished)+".",
-				"Compare again with `"+w.Command("check", "--hash")+"`, which waits up to two hours.")
+				"Make sure that the members answer, and run `"+w.Command("check", "--hash")+"` on a machine near them. It waits up to two hours.")
 		}
 		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
 	case diagnose.DataWentBack:

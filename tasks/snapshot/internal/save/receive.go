@@ -14,6 +14,8 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
@@ -79,7 +81,9 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 	}
 	part, final := root.Path(q.partPath()), root.Path(q.Path)
 	defer os.Remove(part) // after success it no longer exists
-	if r.Contents, err = (transfer{q, c, part, progress}).receiveFastest(ctx, st.DbSize); err != nil {
+	t := transfer{saveRequest: q, client: c, file: part, progress: progress, size: st.DbSize}
+	t.needsRelay = heavy.NeedsRelay(q.Source.Endpoint, (*pb.StatusResponse)(st), q.Quota)
+	if r.Contents, err = t.receiveFastest(ctx); err != nil {
 		err = explainRefusal(err)
 		if isLoginRefused(err) {
 			err = q.Source.explainNoLeader(ctx, dial, err)

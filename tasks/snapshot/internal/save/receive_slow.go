@@ -37,21 +37,23 @@ var errSlowLine = errors.New("the network link is slow")
 // transfer is the ways in which one snapshot can get to a file.
 type transfer struct {
 	saveRequest
-	client   *clientv3.Client
-	file     string
-	progress heavy.Progress
+	client     *clientv3.Client
+	file       string
+	progress   heavy.Progress
+	size       int64 // of the database
+	needsRelay bool  // see heavy.NeedsRelay
 }
 
-// receiveFastest receives the snapshot of a database with this size. If that takes too long for the member's quota, the
+// receiveFastest receives the snapshot. If that takes too long for the member's quota, the
 // member's host saves the snapshot first.
-func (t transfer) receiveFastest(ctx context.Context, size int64) (dbfile.Contents, error) {
-	got, err := t.receiveAtOnce(ctx, size)
+func (t transfer) receiveFastest(ctx context.Context) (dbfile.Contents, error) {
+	got, err := t.receiveAtOnce(ctx)
 	if !errors.Is(err, heavy.ErrQuota) || t.Relay == nil {
 		return got, err
 	}
 	t.Patience = 0 // the host sends nothing until it has the whole snapshot
 	stored := func(ctx context.Context) (heavy.Stream, error) {
-		return t.Relay(ctx, relayOrder{StoresFirst: true, Quota: t.Quota})
+		return t.Relay(ctx, relayOrder{StoresFirst: true, Quota: t.Quota, isNeeded: true})
 	}
 	got, hostErr := t.replaceFile(ctx, stored, t.progress)
 	if hostErr != nil && ctx.Err() == nil && !isFileError(hostErr) {
@@ -61,9 +63,9 @@ func (t transfer) receiveFastest(ctx context.Context, size int64) (dbfile.Conten
 }
 
 // receiveAtOnce receives the snapshot while the member sends it. If a relay fails, the member is asked directly.
-func (t transfer) receiveAtOnce(ctx context.Context, size int64) (dbfile.Contents, error) {
-	if t.Relay != nil && size >= leastRelayed {
-		if !t.isFar(ctx) {
+func (t transfer) receiveAtOnce(ctx context.Context) (dbfile.Contents, error) {
+	if t.Relay != nil && (t.needsRelay || t.size >= leastRelayed) {
+		if !t.needsRelay && !t.isFar(ctx) {
 			if got, err := t.receiveUnlessSlow(ctx, slowForRelay); !errors.Is(err, errSlowLine) {
 				return got, err
 			}
@@ -92,7 +94,7 @@ func (t transfer) openGzip(ctx context.Context, p heavy.Permit) (heavy.Stream, e
 }
 
 func (t transfer) openRelay(ctx context.Context, p heavy.Permit) (heavy.Stream, error) {
-	return t.Relay(ctx, relayOrder{Permit: p})
+	return t.Relay(ctx, relayOrder{Permit: p, isNeeded: t.needsRelay})
 }
 
 // isFar reports whether even the fastest of some requests has taken a long round trip.

@@ -45,6 +45,8 @@ type relayOrder struct {
 	StoresFirst bool         `json:"stores_first,omitempty"`
 	Quota       int64        `json:"quota,omitempty"` // with StoresFirst
 	Permit      heavy.Permit `json:"permit"`          // without
+
+	isNeeded bool // for the quota, so also on this machine, where compressing gains nothing
 }
 
 const (
@@ -79,7 +81,7 @@ func relayThroughHost(l engine.Look, endpoint, clusterID string) func(context.Co
 	return func(ctx context.Context, order relayOrder) (_ heavy.Stream, err error) {
 		defer func() {
 			if err != nil && !order.StoresFirst {
-				l.Say("cannot compress the snapshot on the member's host (%v); asking the member directly", err)
+				l.Say("cannot get the snapshot through the member's host (%v); asking the member directly", err)
 			}
 		}()
 		host, err := connectForRelay(ctx, l, endpoint)
@@ -90,7 +92,7 @@ func relayThroughHost(l engine.Look, endpoint, clusterID string) func(context.Co
 		if err != nil {
 			return nil, err
 		}
-		if tool.Here && !order.StoresFirst {
+		if tool.Here && !order.isNeeded {
 			return nil, errors.New("the member is on this machine")
 		}
 		onHost := l
