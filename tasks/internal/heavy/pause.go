@@ -19,13 +19,13 @@ const shortPause = 2 * time.Second
 // Tiny is the size in bytes up to which a hash is short on any disk, so that it needs no estimate.
 const Tiny = 4 << 20
 
-// What a hash costs on a usual server. These figures are about twice the measured ones.
+// What a hash costs on a usual server. The processor's figures are about twice the measured ones.
 const (
 	perKey      = time.Microsecond // etcd first lists the current revision of each key
 	perRevision = 100 * time.Nanosecond
 	cachedRate  = 6e9  // bytes a second
 	diskRate    = 10e6 // bytes a second; etcd reads one page at a time, without read-ahead
-	binaryBytes = 20e6 // of Load.Mapped
+	binaryBytes = 15e6 // of Load.Mapped
 	smallestRow = 60   // bytes
 )
 
