@@ -43,7 +43,7 @@ func backupFields() []field {
 			"An omitted count has its default. If all counts are 0, no backup is removed."},
 		{name: "recording_window", ty: cty.String, kind: engine.Duration, def: "the time that keep covers, but at least 24h and at most 168h", doc: "How far back a continuous backup can be restored to any moment, counted from the newest recorded moment. " +
 			"Retention keeps the segments and backups of this time in addition to those that keep selects."},
-		{name: "compare_members", ty: cty.Bool, def: "true", doc: "Whether a backup compares the data of the members once a day. If any backup block has false, no backup compares them."},
+		{name: "compare_members", ty: cty.Bool, def: "true", doc: "Whether a backup compares the data of the members once a day. If any backup block has false, no backup compares them, except to end a difference that was found before."},
 		{name: "max_age", ty: cty.String, check: checkMaxAge, def: "26h", doc: "etcdplay check warns if the newest good backup is older than this. \"0s\" disables the warning."},
 	}
 }

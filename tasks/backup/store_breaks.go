@@ -28,12 +28,22 @@ func checkAcceptance(a storeArgs) error {
 const breaksTimeout = time.Minute
 
 // addComparisons completes the record of a snapshot that is stored in a destination. It cannot fail.
-func (r *Record) addComparisons(ctx context.Context, l engine.Look, p engine.BackupPlace, acceptLoss string) {
+func (r *Record) addComparisons(ctx context.Context, h engine.Hands, p engine.BackupPlace, acceptLoss string) {
+	l := h.Look
 	listing, cancel := context.WithTimeout(ctx, breaksTimeout)
 	defer cancel()
 	place := readPlace(listing, l, p)
 	r.Breaks = findBreaks(ctx, l, place, *r, acceptLoss)
-	r.Hashes = findHashes(ctx, l, place, *r)
+	comparing, end := context.WithCancel(ctx)
+	defer end()
+	go func() { // a run that is stopped still writes the record, and the next backup compares again
+		select {
+		case <-h.Stop:
+			end()
+		case <-comparing.Done():
+		}
+	}()
+	r.Hashes = findHashes(comparing, l, place, *r)
 }
 
 // findBreaks returns the Breaks of a record that is being stored. Without them, a backup of an emptied cluster would hide

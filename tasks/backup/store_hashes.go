@@ -54,6 +54,7 @@ const hashSetupTimeout = 10 * time.Second
 
 func updateHashes(ctx context.Context, l engine.Look, clusterID string, known sources.HashCheck) sources.HashCheck {
 	now := time.Now().UTC()
+	// The switch does not apply to a known difference, which only a comparison can end.
 	isSwitchedOff := slices.ContainsFunc(l.Cluster.Backups, func(p engine.BackupPlace) bool { return p.SkipsComparison })
 	isSettled := known.IsRecent(now) && known.IsFinished()
 	if known.Difference == nil && (isSettled || isSwitchedOff) {
@@ -70,7 +71,7 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	voters := lists.Filter(s.Cluster.Members, func(m world.Member) bool { return !m.Learner })
 	ids := slices.Sorted(slices.Values(lists.Map(voters, func(m world.Member) string { return m.ID })))
 	allServe := s.Cluster.Budget().Healthy == len(voters)
-	isDue := func() bool { return !isSwitchedOff && isHashDue(known, ids, allServe, now) }
+	isDue := func() bool { return isHashDue(known, ids, allServe, now) }
 	if len(l.Cluster.Backups) > 1 && isDue() {
 		all, _ := List(limited, l, l.Cluster.Backups, l.Cluster.Name) // the task of a failed destination reports the error
 		known = known.Merge(MergeHashChecks(all, clusterID, now))

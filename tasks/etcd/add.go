@@ -93,6 +93,9 @@ func applyAdd(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArg
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
+	if err := checkPostponedSource(ctx, h, acc, s.ClusterID); err != nil {
+		return memberlist.AddResults{}, engine.Definite(err)
+	}
 	var added access.Listing
 	send := func(ctx context.Context, c *clientv3.Client) error {
 		add := c.MemberAdd

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
@@ -36,6 +38,12 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 		if errors.Is(err, context.Canceled) {
 			return err
 		}
+		mayPause := w.Cluster.Budget().Tolerance() > 0 // else the quorum needs each member
+		if errors.Is(err, heavy.ErrNoHarmlessWay) && mayPause {
+			heavyOf(acc).AnnouncePause(ctx, staying)
+			memo.Put(l.Kept, staying.ID, sourceIsUncompared(true))
+			return nil
+		}
 		if why := whyNotCompared(h, err, staying); why != "" && l.Warn != nil {
 			l.Warn("The data of the members is not compared", fmt.Sprintf(
 				"The cause: %s. The new member copies the leader's data, which is not known to equal that of the others. To compare it first, run %s.",
@@ -43,6 +51,26 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 		}
 		return judgeSource(h.KeepComparable(), staying).Err()
 	})
+}
+
+// sourceIsUncompared is remembered under the ID of a cluster whose plan has left the comparison to the run.
+type sourceIsUncompared bool
+
+// checkPostponedSource makes the comparison that precheckAdd has announced, before the first addition.
+func checkPostponedSource(ctx context.Context, h engine.Hands, acc *access.Cluster, clusterID string) error {
+	if isDue, _ := memo.Get[sourceIsUncompared](h.Kept, clusterID); !isDue {
+		return nil
+	}
+	c, err := surveyKnown(ctx, acc)
+	if err != nil {
+		return err
+	}
+	compared, err := heavyOf(acc).CompareForChange(ctx, c)
+	if err := cmp.Or(err, judgeSource(compared.KeepComparable(), c).Err()); err != nil {
+		return err
+	}
+	memo.Put(h.Kept, clusterID, sourceIsUncompared(false))
+	return h.GuardAgain(ctx)
 }
 
 // whyNotCompared says why a comparison that has ended with err is incomplete; "" if it is complete.

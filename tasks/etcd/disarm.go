@@ -20,7 +20,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
-	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -42,7 +41,7 @@ func disarmType(settle time.Duration) *engine.Type {
 			return alarmed{Alarms: alarmsOfKind(c, a.kind())}, err
 		}),
 		Plan:     planDisarm,
-		Precheck: announceHashes,
+		Precheck: precheckDisarm,
 		Apply:    connect.Apply(access.For, applyDisarm),
 		Longer:   etcdunit.Longer,
 		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a DisarmArgs, s alarmed) (engine.Settlement, DisarmResults, error) {
@@ -199,28 +198,16 @@ func askForAlarms(ctx context.Context, c *clientv3.Client, kind string) (all []*
 	return all, nil
 }
 
-// announceHashes warns if clients will notice checkEqualData.
-func announceHashes(ctx context.Context, l engine.Look, a DisarmArgs, w *world.World) error {
-	live := w.Cluster
-	if a.kind() != world.Corrupt || len(alarmsOfKind(live, world.Corrupt)) == 0 || l.Warn == nil {
+func precheckDisarm(ctx context.Context, l engine.Look, a DisarmArgs, w *world.World) error {
+	if a.kind() != world.Corrupt || len(alarmsOfKind(w.Cluster, world.Corrupt)) == 0 {
 		return nil
 	}
-	acc, err := access.New(l, a.Reach)
-	if err != nil {
-		return err
-	}
-	if pause := heavyOf(acc).EstimatePause(ctx, live); pause > 0 {
-		l.Warn("Each member pauses while it computes a hash", fmt.Sprintf(
-			"The alarm CORRUPT is disarmed only if all voters have the same HashKV. One member after the other computes it, and answers no client meanwhile. "+
-				"That can take %s on a slow disk. Clients may lose their leases.", progress.FormatDuration(pause.Round(time.Second))))
-	}
-	return nil
+	return announcePause(ctx, l, a.Reach, w.Cluster)
 }
 
-// checkEqualData refuses unless all voters are known to have the same data. Equal keys do not suffice: etcd raises the
-// alarm by HashKV, which includes the history.
+// checkEqualData refuses unless all voters are known to have the same data.
 func checkEqualData(ctx context.Context, a *access.Cluster, c world.Cluster) error {
-	h, err := heavyOf(a).CompareHashes(ctx, c)
+	h, err := heavyOf(a).CompareForChange(ctx, c)
 	if err != nil {
 		return err
 	}

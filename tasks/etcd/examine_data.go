@@ -47,18 +47,21 @@ func newComparison(h *heavy.Comparison, err error) *Comparison {
 // examineData compares the voters and reads the leader's database. Only little data is read both ways at once.
 func examineData(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool) (found *Comparison, database DatabaseFacts) {
 	var comparing sync.WaitGroup
+	var read map[string]heavy.Database // by the comparison
 	comparing.Go(func() {
 		isCorrupt := slices.ContainsFunc(c.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
 		if isWanted || isCorrupt {
-			found = compareDataInTime(ctx, a, c)
+			h, err := compareInTime(ctx, a, c)
+			found, read = newComparison(h, err), h.Databases
 		} else {
 			found = compareLittleData(ctx, a, c)
 		}
 	})
 	if heavy.LargestInUse(c.Members) > littleData {
 		comparing.Wait()
+		return found, examineDatabase(ctx, a, c, isWanted, read)
 	}
-	database = examineDatabase(ctx, a, c, isWanted)
+	database = examineDatabase(ctx, a, c, isWanted, nil)
 	comparing.Wait()
 	return found, database
 }
@@ -70,18 +73,18 @@ func CompareData(ctx context.Context, l engine.Look, c world.Cluster) *Compariso
 	if err != nil {
 		return nil // Examine has reported it
 	}
-	return compareDataInTime(ctx, a, c)
+	return newComparison(compareInTime(ctx, a, c))
 }
 
-// compareDataInTime uses at most half of the time that ctx has left. A check needs the rest to examine the hosts whose
+// compareInTime uses at most half of the time that ctx has left. A check needs the rest to examine the hosts whose
 // members are down.
-func compareDataInTime(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
+func compareInTime(ctx context.Context, a *access.Cluster, c world.Cluster) (*heavy.Comparison, error) {
 	if deadline, isLimited := ctx.Deadline(); isLimited {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	return newComparison(heavyOf(a).Compare(ctx, c))
+	return heavyOf(a).Compare(ctx, c)
 }
 
 // A check reads a database of littleData bytes without being asked.
@@ -109,16 +112,16 @@ func compareLittleData(ctx context.Context, a *access.Cluster, c world.Cluster) 
 // describeComparison returns its result in words.
 func describeComparison(h *heavy.Comparison, c world.Cluster) string {
 	switch {
-	case len(h.Missing) > 0 && h.OfKeys:
-		return "the keys of " + joinLabels(c, h.Missing, ", ") + " were not compared"
+	case len(h.Missing) > 0 && h.OfSnapshots:
+		return "the data of " + joinLabels(c, h.Missing, ", ") + " was not compared"
 	case len(h.Missing) > 0:
 		return "no HashKV from " + joinLabels(c, h.Missing, ", ")
-	case h.AllEqual() && h.OfKeys:
-		return "keys equal"
+	case h.AllEqual() && h.OfSnapshots:
+		return fmt.Sprintf("snapshots equal at revision %d", h.Revision)
 	case h.AllEqual():
 		return fmt.Sprintf("HashKV equal at revision %d", h.Revision)
-	case h.OfKeys:
-		return "keys differ"
+	case h.OfSnapshots:
+		return fmt.Sprintf("snapshots differ at revision %d", h.Revision)
 	}
 	return fmt.Sprintf("HashKV differs at revision %d", h.Revision)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 )
 
 // DatabaseFacts is what a snapshot shows of a member that serves. A comparison with other members cannot show it if
@@ -33,8 +34,9 @@ const (
 )
 
 // examineDatabase reads the leader's database, if that is wanted or small. The result is zero otherwise, and if a
-// reading fails that nobody has asked for. It uses at most a third of the time that ctx has left.
-func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool) DatabaseFacts {
+// reading fails that nobody has asked for. It uses at most a third of the time that ctx has left. read has the
+// databases that were read already, by member ID.
+func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool, read map[string]heavy.Database) DatabaseFacts {
 	leader := c.Member(c.Leader)
 	if leader == nil || leader.Health != world.Healthy || leader.Endpoint == "" {
 		return DatabaseFacts{}
@@ -52,10 +54,23 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	facts := DatabaseFacts{MemberID: leader.ID}
-	err := facts.read(ctx, &Session{Cluster: c, access: a}, *leader, timeout)
-	if damage, ok := errors.AsType[*etcddb.Damage](err); ok && damage.Verdict == etcddb.Corrupt {
-		facts.Damage = damage.Reason
-	} else if err != nil && isWanted {
+	s := &Session{Cluster: c, access: a}
+	found, wasRead := read[leader.ID]
+	var err error
+	if !wasRead {
+		found, err = readDatabase(ctx, s, *leader, timeout)
+	}
+	switch {
+	case err != nil:
+	case found.Damage == nil:
+		facts.Missing = found.Report.Missing
+		err = facts.compareIndexes(ctx, s, leader.Endpoint, found.Report.Applied)
+	case found.Damage.Verdict == etcddb.Corrupt:
+		facts.Damage = found.Damage.Reason
+	default:
+		err = found.Damage
+	}
+	if err != nil && isWanted {
 		facts.Unread = err.Error()
 	} else if err != nil && facts.Missing.Count == 0 {
 		return DatabaseFacts{}
@@ -63,16 +78,15 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 	return facts
 }
 
-func (d *DatabaseFacts) read(ctx context.Context, s *Session, m world.Member, limit time.Duration) error {
+func readDatabase(ctx context.Context, s *Session, m world.Member, limit time.Duration) (heavy.Database, error) {
 	if m.Size > int64(limit.Seconds()*snapshotRate) {
-		return fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash"))
+		return heavy.Database{}, fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash"))
 	}
 	report, err := s.Heavy().ReadDatabase(ctx, m, func(etcddb.Row) error { return nil })
-	if err != nil {
-		return err
+	if damage, isDamaged := errors.AsType[*etcddb.Damage](err); isDamaged {
+		return heavy.Database{Damage: damage}, nil
 	}
-	d.Missing = report.Missing
-	return d.compareIndexes(ctx, s, m.Endpoint, report.Applied)
+	return heavy.Database{Report: report}, err
 }
 
 // compareIndexes asks the member again only if its database seems to be ahead of the survey, as it is after any write.

@@ -5,12 +5,16 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
 // Write is a put that a database has stored.
@@ -69,5 +73,20 @@ func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64
 	if err != nil {
 		return 0, err
 	}
-	return heavyOf(a).SumKeys(ctx, endpoint, revision)
+	state, err := a.ReadStatus(ctx, endpoint)
+	if err != nil {
+		return 0, err
+	}
+	m := world.Member{ID: memberlist.HexID(state.Header.MemberId), Name: endpoint, Endpoint: endpoint, InUse: state.DbSizeInUse}
+	if err := heavyOf(a).CheckRows(ctx, m); err != nil {
+		return 0, err
+	}
+	for kv, err := range heavyOf(a).ReadAllKeys(ctx, m, revision) {
+		if err != nil {
+			return 0, err
+		}
+		stored, _ := proto.Marshal(kv) // it was just decoded
+		sum += crc32.ChecksumIEEE(stored)
+	}
+	return sum, nil
 }

@@ -44,7 +44,7 @@ func healthType() *engine.Type {
 			if !a.hash() {
 				return nil
 			}
-			return access.PrecheckRoot(ctx, l, a, w)
+			return cmp.Or(access.PrecheckRoot(ctx, l, a, w), announcePause(ctx, l, a.Reach, w.Cluster))
 		},
 		Model: func(_ string, a HealthArgs, w *world.World) (HealthResults, []string, bool) {
 			r := newHealthResults(predictedHealth(w))
@@ -78,7 +78,7 @@ func healthType() *engine.Type {
 // HealthArgs is the arguments of etcd_health.
 type HealthArgs struct {
 	Require *string `play:"require" enum:"all quorum none" default:"none" doc:"Which members have to be healthy. If they are not, the task fails."`
-	Hash    *bool   `play:"hash" default:"false" doc:"Also compare the data of all voters: by HashKV if clients would not notice that, and else by reading the current keys of each. A command does not repeat an equal comparison unless a member was added or restarted."`
+	Hash    *bool   `play:"hash" default:"false" doc:"Also compare the data of all voters: by HashKV if clients would not notice that, and else by their snapshots. If that is not possible either, the plan announces the pause of HashKV. A command does not repeat an equal comparison unless a member was added or restarted."`
 
 	WaitFor     *string        `play:"wait_for" enum:"healthy serving" default:"nothing" doc:"Ask again until the members are healthy, or until they serve and have caught up, whatever their alarms. With hash, they also need the same data. The task fails at its timeout, or as soon as waiting cannot help."`
 	Members     []string       `play:"members" default:"all" doc:"With serving: the members to wait for, by ID or by the name of their host. With healthy: all members that the cluster has to have."`
@@ -160,7 +160,7 @@ func observeHealth(ctx context.Context, acc *access.Cluster, a HealthArgs) (_ he
 	}
 	s.Cluster.Version = acc.ReadClusterVersion(ctx, s.Cluster)
 	if a.hash() && !a.postponesHash(acc.Look, s) {
-		if s.Hashes, err = heavyOf(acc).Compare(ctx, s.Cluster); err != nil {
+		if s.Hashes, err = compareForHealth(ctx, acc, s.Cluster); err != nil {
 			return healthState{}, err
 		}
 	}

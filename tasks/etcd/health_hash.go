@@ -1,7 +1,14 @@
 package etcd
 
 import (
+	"cmp"
+	"context"
+	"errors"
+
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
 )
 
@@ -14,4 +21,34 @@ func (a HealthArgs) postponesHash(l engine.Look, s healthState) bool {
 	}
 	a.Hash = nil
 	return awaitHealth(a, newHealthResults(s)) != nil
+}
+
+// compareForHealth leaves a comparison that pauses the members to the run. A member that drops out is a result, and
+// only a missing permission or the end of the time is an error.
+func compareForHealth(ctx context.Context, a *access.Cluster, c world.Cluster) (*heavy.Comparison, error) {
+	compare := heavyOf(a).CompareForChange
+	if isPlan := a.Look.Began.IsZero(); isPlan {
+		compare = heavyOf(a).Compare
+	}
+	h, err := compare(ctx, c)
+	switch {
+	case errors.Is(err, heavy.ErrNoHarmlessWay):
+		return nil, engine.ErrImagined
+	case errors.Is(err, conn.ErrNotPermitted), errors.Is(err, context.DeadlineExceeded), ctx.Err() != nil:
+		return h, cmp.Or(err, ctx.Err())
+	}
+	return h, nil
+}
+
+// announcePause is the Precheck of a task that calls CompareForChange.
+func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Cluster) error {
+	if heavy.LargestInUse(model.Members) <= heavy.Tiny {
+		return nil
+	}
+	a, err := access.New(l, r)
+	if err != nil {
+		return err
+	}
+	heavyOf(a).AnnouncePause(ctx, model)
+	return nil
 }

@@ -59,16 +59,22 @@ func (m metrics) countHashes(name string) (count float64) {
 	return count
 }
 
-// ReadQuota returns the lowest quota of surveyed members in bytes, for a snapshot of any of them. It is zero if none is known.
-func ReadQuota(ctx context.Context, l engine.Look, members []world.Member) (lowest int64) {
-	a, err := access.New(l, Reach{Endpoints: lists.FlatMap(members, access.URLsOf)})
-	if err != nil {
+// ReadQuota returns the lowest quota of surveyed members in bytes, for a snapshot of any of them. It is zero if none is
+// known, and negative if the members have none.
+func ReadQuota(ctx context.Context, l engine.Look, members []world.Member) int64 {
+	answered := lists.Filter(members, func(m world.Member) bool { return m.Endpoint != "" })
+	a, err := access.New(l, Reach{Endpoints: lists.FlatMap(answered, access.URLsOf)})
+	if err != nil || len(answered) == 0 {
 		return 0 // the snapshot fails with this error
 	}
-	for _, m := range readSpace(ctx, a, world.Cluster{Members: members}) {
-		if m.Quota > 0 && (lowest == 0 || m.Quota < lowest) {
-			lowest = m.Quota
+	quotas := lists.MapParallel(answered, func(m world.Member) int64 {
+		if m.Quota != 0 {
+			return m.Quota
 		}
+		return readLoad(ctx, a, m).Quota
+	})
+	if limited := lists.Filter(quotas, func(quota int64) bool { return quota > 0 }); len(limited) > 0 {
+		return slices.Min(limited)
 	}
-	return lowest
+	return slices.Min(quotas)
 }

@@ -76,9 +76,9 @@ func TestDescribeComparison(t *testing.T) {
 		{heavy.Comparison{Revision: 7, By: by(one, heavy.Sum{Hash: 9, Compact: 2})}, "HashKV differs at revision 7"},
 		{heavy.Comparison{Revision: 7, By: by(one, heavy.Sum{Hash: 1, Compact: 3})}, "HashKV differs at revision 7"},
 		{heavy.Comparison{Revision: 7, By: onlyA, Missing: []string{"b"}}, "no HashKV from b"},
-		{heavy.Comparison{OfKeys: true, By: by(one, one)}, "keys equal"},
-		{heavy.Comparison{OfKeys: true, By: by(one, heavy.Sum{})}, "keys differ"},
-		{heavy.Comparison{OfKeys: true, By: onlyA, Missing: []string{"b"}}, "the keys of b were not compared"},
+		{heavy.Comparison{OfSnapshots: true, By: by(one, one)}, "snapshots equal at revision 0"},
+		{heavy.Comparison{OfSnapshots: true, By: by(one, heavy.Sum{})}, "snapshots differ at revision 0"},
+		{heavy.Comparison{OfSnapshots: true, By: onlyA, Missing: []string{"b"}}, "the data of b was not compared"},
 	} {
 		cluster := world.Cluster{Members: []world.Member{{ID: "a", Name: "a"}, {ID: "b", Name: "b"}}}
 		if got := describeComparison(&c.h, cluster); got != c.want {
@@ -122,7 +122,7 @@ func TestHashLeavesTimeForCheck(t *testing.T) {
 	acc, c := serveHashes(t, &hashingMember{})
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
-	if got := compareDataInTime(ctx, acc, c); ctx.Err() != nil || len(got.Missing) != 1 || got.Unfinished == "" {
+	if got := newComparison(compareInTime(ctx, acc, c)); ctx.Err() != nil || len(got.Missing) != 1 || got.Unfinished == "" {
 		t.Errorf("got %+v and %v, want a missing hash, and time left", got, ctx.Err())
 	}
 }

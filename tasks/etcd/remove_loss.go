@@ -47,12 +47,12 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 	model.Members = append([]world.Member{leaving}, staying...)
 	isOutvoted := false
 	if leaving.Lacks == 0 {
-		h, _ := heavyOf(acc).Recall(ctx, model) // the hashes that came count, even if others did not
-		if !h.StandsAlone(id) {
+		h, _ := heavyOf(acc).Recall(ctx, model) // without an equal hash, the keys have to show that nothing is lost
+		if h.HasEqual(id) {
 			return engine.Loss{}
 		}
 		agreeing := h.Agreeing()
-		isOutvoted = len(agreeing) > 1
+		isOutvoted = len(agreeing) > 1 && slices.Contains(h.ListAnswered(), id)
 		if isOutvoted {
 			staying = lists.Filter(staying, func(other world.Member) bool { return slices.Contains(agreeing, other.ID) })
 		}

@@ -57,10 +57,10 @@ func (s setup) listClientJobs() []clientJob {
 		{name: "defrag", title: "`defrag`", argv: run("defrag", "--var", "min_free=0")},
 		{name: "defrag-offline", title: "`defrag` with `offline=true`", argv: run("defrag", "--var", "min_free=0", "--var", "offline=true"), isHarmless: true},
 		{name: "etcdctl-defrag", title: "*`etcdctl defrag` of one follower*", argv: etcdctl("defrag")},
-		{name: "follower-check-hash", title: "`check --hash`, a follower differs", argv: hash, fault: differingFollower, finding: byHash},
-		{name: "follower-backup", title: "`backup`, a follower differs", argv: backup, fault: differingFollower, finding: byBackup},
-		{name: "leader-check-hash", title: "`check --hash`, the leader differs", argv: hash, fault: differingLeader, finding: byHash},
-		{name: "leader-backup", title: "`backup`, the leader differs", argv: backup, fault: differingLeader, finding: byBackup},
+		{name: "follower-check-hash", title: "`check --hash`, a follower differs", argv: hash, fault: differingFollower, finding: byHash, isHarmless: true},
+		{name: "follower-backup", title: "`backup`, a follower differs", argv: backup, fault: differingFollower, finding: byBackup, isHarmless: true},
+		{name: "leader-check-hash", title: "`check --hash`, the leader differs", argv: hash, fault: differingLeader, finding: byHash, isHarmless: true},
+		{name: "leader-backup", title: "`backup`, the leader differs", argv: backup, fault: differingLeader, finding: byBackup, isHarmless: true},
 	}
 }
 

@@ -113,7 +113,7 @@ Before each job, the databases are read into the page cache, or evicted from it.
 
 const clientsGoals = `
 No job may lose an acknowledged write, or make the watch miss one. Where one value differs on a member, the command must name that member.
-The jobs of etcdplay without such a difference, except ` + "`rolling-restart` and a `defrag` of running members" + `, have three more goals: no lease of 10 s is
+The jobs of etcdplay, except ` + "`rolling-restart` and a `defrag` of running members" + `, have three more goals: no lease of 10 s is
 lost, no stall is more than 2 s longer than under ` + "`etcdctl snapshot save`" + `, and no silence is longer than 10 s.
 
 `

@@ -2,6 +2,7 @@ package scripttest
 
 import (
 	"bytes"
+	"os"
 	"path/filepath"
 	"strconv"
 
@@ -19,8 +20,7 @@ func diverge(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 || len(args) > 2 {
 		ts.Fatalf("usage: diverge HOST [COUNT]")
 	}
-	path := filepath.Join(ts.Getenv("XDG_STATE_HOME"), "etcdplay", "sandboxes", "demo", "hosts", args[0], sandbox.DataDir, "member", "snap", "db")
-	db, err := bolt.Open(path, 0o600, nil)
+	db, err := bolt.Open(findDatabase(ts, args[0]), 0o600, nil)
 	ts.Check(err)
 	ts.Check(db.Update(func(tx *bolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
@@ -40,4 +40,29 @@ func diverge(ts *testscript.TestScript, neg bool, args []string) {
 		return b.Put(bytes.Clone(key), other)
 	}))
 	ts.Check(db.Close())
+}
+
+// rot damages the row of a key in the database of a running member, as a disk can: the length of its name is wrong.
+func rot(ts *testscript.TestScript, neg bool, args []string) {
+	requireArgs(ts, neg, args, "rot HOST KEY")
+	path := findDatabase(ts, args[0])
+	content, err := os.ReadFile(path)
+	ts.Check(err)
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	ts.Check(err)
+	defer f.Close()
+	field := append([]byte{0x0a, byte(len(args[1]))}, args[1]...)
+	if !bytes.Contains(content, field) {
+		ts.Fatalf("the database of %s does not have the key %s", args[0], args[1])
+	}
+	for at := range content { // free pages have copies of the row
+		if bytes.HasPrefix(content[at:], field) {
+			_, err := f.WriteAt([]byte{0x7f}, int64(at+1))
+			ts.Check(err)
+		}
+	}
+}
+
+func findDatabase(ts *testscript.TestScript, host string) string {
+	return filepath.Join(ts.Getenv("XDG_STATE_HOME"), "etcdplay", "sandboxes", "demo", "hosts", host, sandbox.DataDir, "member", "snap", "db")
 }

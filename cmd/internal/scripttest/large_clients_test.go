@@ -134,6 +134,9 @@ func printHashes(ts *testscript.TestScript, neg bool, args []string) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: rig.Scale(time.Minute)}
 	var counts []string
 	for _, h := range script.Sandbox(ts).Hosts() {
+		if h.Spare {
+			continue
+		}
 		response, err := client.Get(h.ClientURL() + "/metrics")
 		ts.Check(err)
 		text, err := io.ReadAll(response.Body)

@@ -46,6 +46,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //
 //	etcdctl VERSION HOST… runs that release's own etcdctl against a host; with ! it must fail
 //	diverge HOST [COUNT]  changes a value in the database of a member that is stopped, or loses its last writes
+//	rot HOST KEY          damages the row of a key in the database of a member that runs
 //	certify HOST server|peer FAULT [NAME…] issues a certificate of a host anew, with a fault or good
 //	shrink HOST BYTES     has the disk of a host say that it has no more free space
 //	writer start          has clients use all members all the time, until writer stop
@@ -106,7 +107,7 @@ func commands() map[string]script.Command {
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
 		"clients": clientsCommand, "reboot": rebootCommand, "segments": segmentsCommand,
-		"fill": fill, "churn": churn, "hold": hold, "throttle": throttle, "hashes": printHashes, "grows": awaitGrowth,
+		"rot": rot, "fill": fill, "churn": churn, "hold": hold, "throttle": throttle, "hashes": printHashes, "grows": awaitGrowth,
 	})
 	return all
 }

@@ -25,6 +25,7 @@ type Report struct {
 	Members []Member
 	Missing Missing
 	Applied uint64 // the consistent index: that of the last raft entry which the database includes
+	OddRows int    // that etcd would not have written
 	// Warnings are signs of damage that do not prevent a restore. They name neither the file nor any key.
 	Warnings []string
 }
@@ -53,7 +54,6 @@ type check struct {
 	report Report
 
 	reached  int64 // the revision of the last row, or of the compaction
-	oddRows  int
 	firstOdd Row
 }
 
@@ -107,10 +107,10 @@ func (c *check) readRow(name, entry []byte, at int64) error {
 		return refuse(Corrupt, c.name, "%v", err)
 	}
 	if r.oddity != "" {
-		if c.oddRows == 0 {
+		if c.report.OddRows == 0 {
 			c.firstOdd = r
 		}
-		c.oddRows++
+		c.report.OddRows++
 	}
 	c.report.Missing.addStep(c.reached, r)
 	c.reached = max(c.reached, r.Revision)
@@ -122,10 +122,10 @@ func (c *check) listWarnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the database lacks %s, which no compaction has removed, so it has probably lost keys. "+
 			"Prefer another snapshot or backup, or salvage the member's data directory", missing))
 	}
-	if c.oddRows > 0 {
+	if c.report.OddRows > 0 {
 		count := "an inconsistent row"
-		if c.oddRows > 1 {
-			count = fmt.Sprintf("%d inconsistent rows", c.oddRows)
+		if c.report.OddRows > 1 {
+			count = fmt.Sprintf("%d inconsistent rows", c.report.OddRows)
 		}
 		warnings = append(warnings, fmt.Sprintf("the database has %s: the row of revision %d %s. "+
 			"The member's disk may have damaged it, so prefer another snapshot or backup", count, c.firstOdd.Revision, c.firstOdd.oddity))

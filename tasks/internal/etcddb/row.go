@@ -38,9 +38,10 @@ func RevisionOf(name []byte) int64 {
 // IsDeletion reports whether a row with this name deletes its key.
 func IsDeletion(name []byte) bool { return len(name) == nameLength+1 && name[nameLength] == 't' }
 
-// Row is a put or a deletion. Key and Value are parts of a page, and must not be changed.
+// Row is a put or a deletion. Key, Value and Entry are parts of a page, and must not be changed.
 type Row struct {
 	Key, Value []byte // the row by which a restore raises the revision has no key
+	Entry      []byte // as it is stored
 	ValueAt    int64  // the offset in the file
 
 	Revision, Created, Version, Lease int64
@@ -54,7 +55,7 @@ func parseRow(name, entry []byte, at int64) (r Row, err error) {
 	if len(name) < nameLength || name[8] != '_' {
 		return r, fmt.Errorf("%.40q is not a revision", name)
 	}
-	r.Revision, r.Deleted = RevisionOf(name), IsDeletion(name)
+	r.Revision, r.Deleted, r.Entry = RevisionOf(name), IsDeletion(name), entry
 	if len(name) > nameLength && !r.Deleted {
 		r.oddity = "is neither a put nor a deletion"
 	}

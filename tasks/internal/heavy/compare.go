@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -16,11 +15,11 @@ import (
 )
 
 // Compare compares the data of the voters in a way that clients do not notice: by HashKV if each member hashes quickly,
-// and else by reading the keys. It does not repeat an equal comparison of this command, unless a member was added or
+// and else by their snapshots. It does not repeat an equal comparison of this command, unless a member was added or
 // restarted since.
 //
 // The result is never nil. A voter that does not serve is only Missing. The error says why the comparison of the other
-// voters is unfinished; it wraps conn.ErrNotPermitted if a permission is missing.
+// voters is unfinished; it wraps conn.ErrNotPermitted if a permission is missing, and may wrap ErrNoHarmlessWay.
 func (c Cluster) Compare(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
 	k := c.begin(ctx, cluster)
 	go k.loads() // to save round trips; the end needs the loads in any case
@@ -39,19 +38,6 @@ func (c Cluster) CompareIfQuick(ctx context.Context, cluster world.Cluster) (*Co
 		return nil, nil
 	}
 	return k.share(k.compareHashes(ctx, unexpectedPause))
-}
-
-// CompareHashes is Compare by HashKV, however long each member pauses. It is only for a change that depends on HashKV
-// itself, and whose plan has announced the result of EstimatePause.
-func (c Cluster) CompareHashes(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
-	k := c.begin(ctx, cluster)
-	if h, isKnown := k.recallEqual(); isKnown && !h.OfKeys {
-		return h, nil
-	}
-	if err := k.awaitEarlierHashes(ctx); err != nil {
-		return k.newComparison(), err
-	}
-	return k.compareHashes(ctx, anyPause)
 }
 
 // comparer has the state of one comparison.
@@ -140,14 +126,14 @@ func (k *comparer) compareHarmlessly(ctx context.Context) (*Comparison, error) {
 		return h, nil
 	}
 	if !k.areQuick(ctx, k.readable, k.loads) {
-		return k.compareKeys(ctx)
+		return k.compareSnapshots(ctx)
 	}
 	h, err := k.compareHashes(ctx, unexpectedPause)
 	isFinished := len(k.listUnread(h)) == 0 && h.IsComparable()
 	if isFinished || isTiny || ctx.Err() != nil || errors.Is(err, conn.ErrNotPermitted) {
 		return h, err
 	}
-	return k.compareKeys(ctx)
+	return k.compareSnapshots(ctx)
 }
 
 // explainUnfinished returns the error of a comparison that has ended for a cause; nil if no readable member is missing.
@@ -158,20 +144,8 @@ func (k *comparer) explainUnfinished(h *Comparison, cause error) error {
 		return nil
 	case errors.Is(cause, context.Canceled), errors.Is(cause, conn.ErrNotPermitted):
 		return cause
-	case h.OfKeys:
-		return fmt.Errorf("the keys of %s were not read to their end (%w)", prose.List(unread), cause)
+	case h.OfSnapshots:
+		return fmt.Errorf("the data of %s was not compared, because %w", prose.List(unread), cause)
 	}
 	return fmt.Errorf("no HashKV from %s (%w)", prose.List(unread), cause)
-}
-
-// awaitEarlierHashes waits until no member is hashing.
-func (k *comparer) awaitEarlierHashes(ctx context.Context) error {
-	k.extend(timeToHash(world.Member{InUse: LargestInUse(k.readable)}))
-	for loads := k.loads(); isAnyHashing(loads); loads = k.readLoads(ctx, k.readable) {
-		k.say("waiting for a member that is still computing an earlier hash")
-		if !engine.Sleep(ctx, time.Second) {
-			return fmt.Errorf("a member is still computing an earlier hash: %w", ctx.Err())
-		}
-	}
-	return nil
 }

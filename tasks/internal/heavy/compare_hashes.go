@@ -11,6 +11,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -55,8 +57,8 @@ func (k *comparer) compareHashes(ctx context.Context, longest time.Duration) (*C
 				isCompacted = true
 			case errors.Is(got.err, conn.ErrNotPermitted):
 				denied = got.err
-			case errors.Is(got.err, context.DeadlineExceeded):
-				stopped = fmt.Errorf("%w; %s shows whether a disk is slow", got.err, advice.Inline("check", "--slow"))
+			case errors.Is(got.err, context.DeadlineExceeded), status.Code(got.err) == codes.DeadlineExceeded:
+				stopped = fmt.Errorf("%w; %s shows whether a disk is slow", context.DeadlineExceeded, advice.Inline("check", "--slow"))
 			}
 		}
 		if cause := cmp.Or(denied, ctx.Err(), stopped); cause != nil {
@@ -107,7 +109,7 @@ func (k *comparer) hashMember(ctx context.Context, m world.Member, revision int6
 	if m.InUse <= Tiny && !ofPresent && m.Revision >= revision { // it has the revision, so this saves a round trip
 		go hashAtRevision()
 	}
-	read, err := k.askMember(m, pageTimeout)(ctx, &pb.RangeRequest{Key: []byte("health"), KeysOnly: true})
+	read, err := k.askMember(m)(ctx, &pb.RangeRequest{Key: []byte("health"), CountOnly: true})
 	switch {
 	case errors.Is(err, rpctypes.ErrPermissionDenied): // etcd checks that after it has asked the quorum
 	case err != nil:

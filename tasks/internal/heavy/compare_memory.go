@@ -16,8 +16,8 @@ import (
 // equalMembers is the last comparison in which all readable voters had the same data. They keep having it, because they
 // apply the same raft log. Only a restart lets a member load other data.
 type equalMembers struct {
-	ofKeys  bool
-	started map[string]float64 // Load.Started, by member ID
+	ofSnapshots bool
+	started     map[string]float64 // Load.Started, by member ID
 }
 
 // keptForCommand returns what all steps of the command share.
@@ -29,7 +29,7 @@ func (c Cluster) keptForCommand() *engine.Kept {
 }
 
 func (k *comparer) rememberEqual(h *Comparison) {
-	equal := equalMembers{ofKeys: h.OfKeys}
+	equal := equalMembers{ofSnapshots: h.OfSnapshots}
 	if len(k.listUnread(h)) == 0 && h.AreAnswersEqual() {
 		equal.started = map[string]float64{}
 		for id, load := range k.loads() {
@@ -48,7 +48,7 @@ func (k *comparer) recallEqual() (h *Comparison, isKnown bool) {
 		return nil, false
 	}
 	h = k.newComparison()
-	h.OfKeys = equal.ofKeys
+	h.OfSnapshots = equal.ofSnapshots
 	for _, m := range k.readable {
 		h.add(m.ID, Sum{})
 	}
@@ -75,7 +75,7 @@ func (c Cluster) Recall(ctx context.Context, cluster world.Cluster) (*Comparison
 	if !isKnown {
 		return c.Compare(ctx, cluster)
 	}
-	h := &Comparison{Revision: last.Revision, OfKeys: last.OfKeys, By: map[string]Sum{}}
+	h := &Comparison{Revision: last.Revision, OfSnapshots: last.OfSnapshots, By: map[string]Sum{}}
 	var err error
 	for _, m := range cluster.Members {
 		got, hasAnswered := last.By[m.ID]

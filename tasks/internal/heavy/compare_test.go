@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -42,31 +41,31 @@ func (c *fakeCluster) compareEqual(t *testing.T) *Comparison {
 // The followers are 2 and 3.
 func TestOnlyQuickHashesAreSent(t *testing.T) {
 	for name, test := range map[string]struct {
-		change func(c *fakeCluster)
-		hashed []uint64
-		ofKeys bool
+		change      func(c *fakeCluster)
+		hashed      []uint64
+		ofSnapshots bool
 	}{
 		"cached":                {change: func(*fakeCluster) {}, hashed: []uint64{2, 3, 1}},
-		"evicted":               {change: (*fakeCluster).evict, ofKeys: true},
-		"an evicted leader":     {change: func(c *fakeCluster) { c.members[0].evict() }, ofKeys: true},
-		"a twentieth evicted":   {change: func(c *fakeCluster) { c.members[2].load.Mapped -= fakeBytes / 20 }, ofKeys: true},
-		"millions of keys":      {change: func(c *fakeCluster) { c.members[0].load.Keys = 4e6 }, ofKeys: true},
-		"a long history":        {change: func(c *fakeCluster) { c.members[0].load.Revisions = 3e7 }, ofKeys: true},
-		"no metrics":            {change: func(c *fakeCluster) { c.members[1].load = Load{} }, ofKeys: true},
-		"a starved leader":      {change: func(c *fakeCluster) { c.members[0].rangeTime = time.Second / 2 }, ofKeys: true},
-		"another client's hash": {change: func(c *fakeCluster) { c.members[2].load.Hashing = true }, ofKeys: true},
-		"a wrong estimate":      {change: func(c *fakeCluster) { c.members[1].hashTime = 20 * time.Second }, hashed: []uint64{2}, ofKeys: true},
-		"a hash without an end": {change: func(c *fakeCluster) { c.members[1].hashTime = time.Hour }, hashed: []uint64{2}, ofKeys: true},
+		"evicted":               {change: (*fakeCluster).evict, ofSnapshots: true},
+		"an evicted leader":     {change: func(c *fakeCluster) { c.members[0].evict() }, ofSnapshots: true},
+		"a twentieth evicted":   {change: func(c *fakeCluster) { c.members[2].load.Mapped -= fakeBytes / 20 }, ofSnapshots: true},
+		"millions of keys":      {change: func(c *fakeCluster) { c.members[0].load.Keys = 4e6 }, ofSnapshots: true},
+		"a long history":        {change: func(c *fakeCluster) { c.members[0].load.Revisions = 3e7 }, ofSnapshots: true},
+		"no metrics":            {change: func(c *fakeCluster) { c.members[1].load = Load{} }, ofSnapshots: true},
+		"a starved leader":      {change: func(c *fakeCluster) { c.members[0].probeTime = time.Second / 2 }, ofSnapshots: true},
+		"another client's hash": {change: func(c *fakeCluster) { c.members[2].load.Hashing = true }, ofSnapshots: true},
+		"a wrong estimate":      {change: func(c *fakeCluster) { c.members[1].hashTime = 20 * time.Second }, hashed: []uint64{2}, ofSnapshots: true},
+		"a hash without an end": {change: func(c *fakeCluster) { c.members[1].hashTime = time.Hour }, hashed: []uint64{2}, ofSnapshots: true},
 		"a lost connection": {
 			change: func(c *fakeCluster) { c.members[1].hashErr = status.Error(codes.Unavailable, lostConnection) },
-			hashed: []uint64{2}, ofKeys: true,
+			hashed: []uint64{2}, ofSnapshots: true,
 		},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			test.change(c)
 			h := c.compareEqual(t)
-			if !slices.Equal(c.hashed, test.hashed) || c.mostHashing > 1 || h.OfKeys != test.ofKeys {
-				t.Errorf("got hashes of %v, %d at once, and of keys: %t; want %v, and %t", c.hashed, c.mostHashing, h.OfKeys, test.hashed, test.ofKeys)
+			if !slices.Equal(c.hashed, test.hashed) || c.mostHashing > 1 || h.OfSnapshots != test.ofSnapshots {
+				t.Errorf("got hashes of %v, %d at once, and of snapshots: %t; want %v, and %t", c.hashed, c.mostHashing, h.OfSnapshots, test.hashed, test.ofSnapshots)
 			}
 		})
 	}
@@ -78,8 +77,8 @@ func TestTinyMembersNeedNoEstimate(t *testing.T) {
 			m.load, m.hashTime = Load{}, 0
 			c.surveyed.Members[i].InUse = Tiny
 		}
-		if c.compareEqual(t); len(c.hashed) != 3 || c.members[1].counted > 1 {
-			t.Errorf("got hashes of %v after counting %d keys, want all three without a probe", c.hashed, c.members[1].counted)
+		if c.compareEqual(t); len(c.hashed) != 3 || c.members[1].probes > 0 {
+			t.Errorf("got hashes of %v after %d probes, want all three without a probe", c.hashed, c.members[1].probes)
 		}
 	})
 }
@@ -92,9 +91,9 @@ func TestDifferenceIsFound(t *testing.T) {
 					if isEvicted {
 						c.evict()
 					}
-					c.members[odd].data.keys = change(c.members[odd].data.keys)
+					c.members[odd].rows = change(c.members[odd].rows)
 					h, err := c.Compare(t.Context(), c.surveyed)
-					if want := []string{fmt.Sprint(odd + 1)}; err != nil || !slices.Equal(h.Outliers(), want) || h.OfKeys != isEvicted {
+					if want := []string{fmt.Sprint(odd + 1)}; err != nil || !slices.Equal(h.Outliers(), want) || h.OfSnapshots != isEvicted {
 						t.Errorf("got %+v and %v, want that only %s differs", h, err, want)
 					}
 				})
@@ -103,12 +102,12 @@ func TestDifferenceIsFound(t *testing.T) {
 	}
 }
 
-// Such a member can have the same keys as the others had at its revision.
-func TestKeysShowLostWrites(t *testing.T) {
+func TestSnapshotsShowLostWrites(t *testing.T) {
 	for odd := range 3 {
 		withCluster(t, fmt.Sprint(odd+1), func(t *testing.T, c *fakeCluster) {
 			c.evict()
-			c.members[odd].revision--
+			m := c.members[odd]
+			m.revision, m.rows = m.revision-1, m.rows[:len(m.rows)-1]
 			h, err := c.Compare(t.Context(), c.surveyed)
 			if id := fmt.Sprint(odd + 1); err != nil || !h.By[id].Behind || len(h.Agreeing()) != 2 {
 				t.Errorf("got %+v and %v, want that %s is behind, and that the others agree", h, err, id)
@@ -117,67 +116,75 @@ func TestKeysShowLostWrites(t *testing.T) {
 	}
 }
 
-func TestLeaderCountsOnlyPages(t *testing.T) {
-	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
-		c.evict()
-		for _, m := range c.members {
-			m.data = newRangeServer(drawNames("nested", 4*mostCounted), 1)
-		}
-		if c.compareEqual(t); c.members[0].counted > cautiousKeys {
-			t.Errorf("the leader has counted %d keys for one request, want at most %d", c.members[0].counted, cautiousKeys)
-		}
-	})
-}
-
-// refuseEach refuses every nth range after the first ones.
-func refuseEach(n, after int, err error) func(*pb.RangeRequest) error {
-	count := 0
-	return func(*pb.RangeRequest) error {
-		if count++; count > after && count%n == 0 {
-			return err
-		}
-		return nil
-	}
-}
-
-func TestKeysOutlastTrouble(t *testing.T) {
-	for name, err := range map[string]error{"compactions": rpctypes.ErrGRPCCompacted, "elections": rpctypes.ErrGRPCLeaderChanged, "stale reads": rpctypes.ErrGRPCFutureRev} {
-		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+// Clients write and compact between two snapshots.
+func TestSnapshotsOfDifferentMoments(t *testing.T) {
+	for damage, change := range damages {
+		withCluster(t, damage, func(t *testing.T, c *fakeCluster) {
 			c.evict()
-			c.members[2].refuse = refuseEach(2, 0, err)
+			advance := func() {
+				c.members[2].revision, c.members[2].rows = 1200, makeHistory(1200)
+				c.members[2].compact(400, 200)
+				c.members[0].revision, c.members[0].rows = 1500, makeHistory(1500)
+			}
+			advance()
+			c.members[0].compact(500, 1000)
 			c.compareEqual(t)
+
+			c.Look.Kept = &engine.Kept{}
+			advance()
+			c.members[0].rows = change(c.members[0].rows)
+			c.members[0].compact(500, 1000)
+			if h, err := c.Compare(t.Context(), c.surveyed); err != nil || !slices.Equal(h.Outliers(), []string{"1"}) {
+				t.Errorf("got %+v and %v, want that only 1 differs", h, err)
+			}
 		})
 	}
 }
 
-func TestUnfinishedKeysAreMissing(t *testing.T) {
+func TestUnfinishedSnapshotsAreMissing(t *testing.T) {
 	for name, test := range map[string]struct {
-		failing []int
-		err     error
-		missing []string
+		change       func(c *fakeCluster)
+		missing      []string
+		isImpossible bool
 	}{
-		"the guide fails":     {[]int{1}, rpctypes.ErrGRPCStopped, []string{"2"}},
-		"the leader fails":    {[]int{0}, rpctypes.ErrGRPCStopped, []string{"1"}},
-		"two fail":            {[]int{0, 2}, rpctypes.ErrGRPCStopped, []string{"1", "3"}},
-		"endless compactions": {[]int{0}, rpctypes.ErrGRPCCompacted, []string{"1", "2", "3"}},
+		"a follower fails": {change: func(c *fakeCluster) { c.members[1].snapshotErr = rpctypes.ErrGRPCStopped }, missing: []string{"2"}},
+		"the leader fails": {change: func(c *fakeCluster) { c.members[0].snapshotErr = rpctypes.ErrGRPCStopped }, missing: []string{"1"}},
+		"a late compaction": {
+			change: func(c *fakeCluster) {
+				c.members[0].revision, c.members[0].rows = 1200, makeHistory(1200)
+				c.members[0].compact(1100, 2000)
+			},
+			missing: []string{"1"}, isImpossible: true,
+		},
+		"no temporary directory": {change: (*fakeCluster).removeScratch, missing: []string{"1", "2", "3"}, isImpossible: true},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			c.evict()
-			for _, i := range test.failing {
-				c.members[i].refuse = refuseEach(1, 3, test.err)
-			}
+			test.change(c)
 			h, err := c.Compare(t.Context(), c.surveyed)
-			if err == nil || h.AllEqual() || !slices.Equal(h.Missing, test.missing) {
-				t.Errorf("got %+v and %v, want an error, and %q as missing", h, err, test.missing)
+			if err == nil || errors.Is(err, ErrNoHarmlessWay) != test.isImpossible || !slices.Equal(h.Missing, test.missing) || len(c.hashed) > 0 {
+				t.Errorf("got %+v and %v by %d hashes, want an error, %q as missing, and no hash", h, err, len(c.hashed), test.missing)
 			}
 		})
 	}
+}
+
+func (c *fakeCluster) removeScratch() { c.members[0].t.Setenv("TMPDIR", "/no/such/directory") }
+
+func TestDamagedRowsAreNotRead(t *testing.T) {
+	withCluster(t, "one of three", func(t *testing.T, c *fakeCluster) {
+		damages["a row that cannot be decoded"](c.members[0].rows)
+		damaged, intact := c.CheckRows(t.Context(), c.surveyed.Members[0]), c.CheckRows(t.Context(), c.surveyed.Members[1])
+		if damaged == nil || intact != nil {
+			t.Errorf("got %v and %v, want an error only for the damaged member", damaged, intact)
+		}
+	})
 }
 
 func TestHopelessComparisonEndsEarly(t *testing.T) {
 	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
 		c.evict()
-		c.members[1].rangeTime = 2 * time.Second
+		c.members[1].snapshotTime = time.Minute
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		begun := time.Now()
@@ -192,7 +199,7 @@ func TestHopelessComparisonEndsEarly(t *testing.T) {
 func TestTaskGetsTimeForFirstComparisons(t *testing.T) {
 	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
 		c.evict()
-		c.members[0].data.keys = c.members[0].data.keys[1:]
+		c.members[0].rows = c.members[0].rows[1:]
 		c.Look.Task, c.Look.Extend = "task.proof", func(time.Duration) { c.extended++ }
 		for try := 1; try <= 5; try++ {
 			c.extended = 0
@@ -221,7 +228,7 @@ func TestEqualComparisonIsNotRepeated(t *testing.T) {
 			before:  func(c *fakeCluster) { down(c, world.Unhealthy) },
 			between: func(c *fakeCluster) { down(c, world.Healthy) }, hashes: 3,
 		},
-		"a difference": {before: func(c *fakeCluster) { c.members[1].data.keys = nil }, hashes: 3},
+		"a difference": {before: func(c *fakeCluster) { c.members[1].rows = nil }, hashes: 3},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			var results []*Comparison
@@ -246,7 +253,7 @@ func TestEqualComparisonIsNotRepeated(t *testing.T) {
 
 func TestPlansRecallAnyComparison(t *testing.T) {
 	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
-		c.members[1].data.keys = nil
+		c.members[1].rows = nil
 		if _, err := c.Compare(t.Context(), c.surveyed); err != nil {
 			t.Fatal(err)
 		}
@@ -271,23 +278,47 @@ func TestLongHashesAreLeftOut(t *testing.T) {
 	})
 }
 
-func TestAnnouncedHashesWaitForEachOther(t *testing.T) {
-	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
-		if pause := c.EstimatePause(t.Context(), c.surveyed); pause != 0 {
-			t.Errorf("got the pause %s for cached members, want none", pause)
-		}
+func TestPauseIsAnnounced(t *testing.T) {
+	for name, test := range map[string]struct {
+		isEvicted, lacksRoom bool
+		hashed               []uint64
+	}{
+		"quick hashes":         {lacksRoom: true, hashed: []uint64{2, 3, 1}},
+		"room for snapshots":   {isEvicted: true},
+		"no harmless way left": {isEvicted: true, lacksRoom: true, hashed: []uint64{2, 3, 1}},
+	} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			if test.isEvicted {
+				c.evict()
+			}
+			if test.lacksRoom {
+				c.removeScratch()
+			}
+			isAnnounced := false
+			c.Look.Warn = func(string, string) { isAnnounced = true }
+			c.AnnouncePause(t.Context(), c.surveyed)
+			if isAnnounced != (test.isEvicted && test.lacksRoom) || len(c.hashed) > 0 {
+				t.Errorf("the plan has announced a pause: %t, after %d hashes", isAnnounced, len(c.hashed))
+			}
+			h, err := c.CompareForChange(t.Context(), c.surveyed)
+			if err != nil || !h.AllEqual() || c.mostHashing > 1 || !slices.Equal(c.hashed, test.hashed) {
+				t.Errorf("got %+v and %v by hashes of %v, %d at once; want %v", h, err, c.hashed, c.mostHashing, test.hashed)
+			}
+		})
+	}
+}
+
+func TestLongHashesWaitForEachOther(t *testing.T) {
+	withCluster(t, "after an abandoned one", func(t *testing.T, c *fakeCluster) {
 		c.evict()
-		if pause := c.EstimatePause(t.Context(), c.surveyed); pause < c.members[0].hashTime {
-			t.Errorf("got the pause %s, want at least that of the hash", pause)
-		}
-		c.compareEqual(t) // of the keys, which is not enough
+		c.removeScratch()
 		abandoned, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if h, err := c.CompareHashes(abandoned, c.surveyed); err == nil || h.AllEqual() {
+		if h, err := c.CompareForChange(abandoned, c.surveyed); err == nil || h.AllEqual() {
 			t.Errorf("got %+v and %v, want an unfinished comparison", h, err)
 		}
-		h, err := c.CompareHashes(t.Context(), c.surveyed)
-		if err != nil || !h.AllEqual() || h.OfKeys || c.mostHashing > 1 || !slices.Equal(c.hashed, []uint64{2, 2, 3, 1}) {
+		h, err := c.CompareForChange(t.Context(), c.surveyed)
+		if err != nil || !h.AllEqual() || c.mostHashing > 1 || !slices.Equal(c.hashed, []uint64{2, 2, 3, 1}) {
 			t.Errorf("got %+v and %v by hashes of %v, %d at once", h, err, c.hashed, c.mostHashing)
 		}
 	})

@@ -6,16 +6,24 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 )
 
 // Comparison has a hash of the data of each voter.
 type Comparison struct {
 	Revision int64
-	// OfKeys says that the hashes are not HashKV, but sums of the current keys, each read at Revision or later.
-	// Such a sum does not include the older revisions of a key.
-	OfKeys  bool
-	By      map[string]Sum // by member ID
-	Missing []string       // IDs of the voters that have no hash, sorted
+	// OfSnapshots says that the hashes are not HashKV, but were computed from snapshots.
+	OfSnapshots bool
+	By          map[string]Sum // by member ID
+	Missing     []string       // IDs of the voters that have no hash, sorted
+	// Databases has what these snapshots have shown besides, by member ID.
+	Databases map[string]Database
+}
+
+// Database is the result of checking a member's snapshot.
+type Database struct {
+	Report etcddb.Report
+	Damage *etcddb.Damage // nil if all of it could be read
 }
 
 // Sum is the hash of one voter.
@@ -27,8 +35,8 @@ type Sum struct {
 
 // DescribeMethod says in a few words what was compared.
 func (h *Comparison) DescribeMethod() string {
-	if h.OfKeys {
-		return fmt.Sprintf("keys read from revision %d on", h.Revision)
+	if h.OfSnapshots {
+		return fmt.Sprintf("snapshots at revision %d", h.Revision)
 	}
 	return fmt.Sprintf("HashKV at revision %d", h.Revision)
 }
@@ -100,7 +108,7 @@ func (h *Comparison) KeepComparable() *Comparison {
 			largest = group
 		}
 	}
-	kept := &Comparison{Revision: h.Revision, OfKeys: h.OfKeys, By: map[string]Sum{}, Missing: lists.Union(h.Missing, lists.Without(hashed, largest...))}
+	kept := &Comparison{Revision: h.Revision, OfSnapshots: h.OfSnapshots, By: map[string]Sum{}, Missing: lists.Union(h.Missing, lists.Without(hashed, largest...))}
 	for id, got := range h.By {
 		if !slices.Contains(kept.Missing, id) {
 			kept.By[id] = got
@@ -109,10 +117,9 @@ func (h *Comparison) KeepComparable() *Comparison {
 	return kept
 }
 
-// StandsAlone reports whether the hash of a voter differs from all hashes that it can be compared with.
-func (h *Comparison) StandsAlone(id string) bool {
+// HasEqual reports whether another voter is known to have the same data as this one, and neither has lost writes.
+func (h *Comparison) HasEqual(id string) bool {
 	own, hasAnswered := h.By[id]
-	others := lists.Filter(h.ListAnswered(), func(other string) bool { return other != id && h.By[other].Compact == own.Compact })
-	hasEqual := slices.ContainsFunc(others, func(other string) bool { return h.By[other] == own })
-	return own.Behind || (hasAnswered && len(others) > 0 && !hasEqual)
+	isEqual := func(other string) bool { return other != id && h.By[other] == own }
+	return hasAnswered && !own.Behind && slices.ContainsFunc(h.ListAnswered(), isEqual)
 }

@@ -11,8 +11,9 @@ func TestOnlyTheSameCompactionCounts(t *testing.T) {
 	if !slices.Equal(kept.ListAnswered(), []string{"a", "b"}) || !slices.Equal(kept.Missing, []string{"c"}) {
 		t.Errorf("got %+v, want the hashes of a and b, and c as missing", kept)
 	}
-	if !h.StandsAlone("a") || h.StandsAlone("c") {
-		t.Error("want that a differs from b, and that c cannot be compared")
+	h.By["d"] = h.By["a"]
+	if !h.HasEqual("a") || h.HasEqual("b") || h.HasEqual("c") || h.HasEqual("missing") {
+		t.Error("want that only a is known to have the data of another member")
 	}
 }
 

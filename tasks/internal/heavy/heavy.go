@@ -5,7 +5,7 @@
 //     is renewed. So a hash is sent only if its pause is estimated to be short; see pause.go.
 //   - A long range stops writes while etcd counts its keys. So keys are read in pages of narrow ranges; see pager.go.
 //   - A watch that begins far back stops writes again and again. So the history comes from a snapshot; see history.go.
-//   - While a member sends a snapshot, it cannot reuse free pages, so its database grows towards the quota; see snapshot.go.
+//   - While a member sends a snapshot, it cannot reuse free pages, so its database grows towards the quota; see snapshot_quota.go.
 //
 // Begin reading at Cluster.Compare.
 package heavy

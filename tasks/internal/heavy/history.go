@@ -37,13 +37,13 @@ func IsSnapshotRefused(err error) bool {
 
 // ReadRevision returns a revision of a member that includes all raft entries which were committed before the call.
 func (c Cluster) ReadRevision(ctx context.Context, m world.Member) (int64, error) {
-	page, err := c.askMember(m, pageTimeout)(ctx, &pb.RangeRequest{Key: []byte(EveryKey), CountOnly: true})
+	page, err := c.askMember(m)(ctx, &pb.RangeRequest{Key: []byte(EveryKey), CountOnly: true})
 	return page.GetHeader().GetRevision(), err
 }
 
 // ReadOldest returns the oldest revision that a member can read, which is 1 without a compaction.
 func (c Cluster) ReadOldest(ctx context.Context, m world.Member) (oldest int64, err error) {
-	_, err = c.askMember(m, pageTimeout)(ctx, &pb.RangeRequest{Key: []byte(EveryKey), CountOnly: true, Revision: 1})
+	_, err = c.askMember(m)(ctx, &pb.RangeRequest{Key: []byte(EveryKey), CountOnly: true, Revision: 1})
 	if !errors.Is(err, rpctypes.ErrCompacted) {
 		return 1, err
 	}

@@ -1,9 +1,10 @@
 package heavy
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"hash/crc32"
 	"iter"
 	"strconv"
 	"time"
@@ -11,9 +12,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 )
 
@@ -34,9 +36,9 @@ func ReadKeys(ctx context.Context, ask Ranger, first, end []byte, revision int64
 	}
 }
 
-// ReadAllKeys yields all keys that a member had at a revision, sorted by name.
+// ReadAllKeys yields all keys that a member had at a revision, sorted by name. Call CheckRows first.
 func (c Cluster) ReadAllKeys(ctx context.Context, m world.Member, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
-	ask := c.askMember(m, pageTimeout)
+	ask := c.askMember(m)
 	return ReadKeys(ctx, func(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (*pb.RangeResponse, error) {
 		if m.InUse >= progress.Large {
 			c.say("looking for the keys that differ")
@@ -45,42 +47,29 @@ func (c Cluster) ReadAllKeys(ctx context.Context, m world.Member, revision int64
 	}, []byte(EveryKey), []byte(EveryKey), revision)
 }
 
-// SumKeys reads all keys that the member at an endpoint had at a revision. It returns the sum of their CRC-32, each
-// encoded as in a database, with its value and revisions.
-func (c Cluster) SumKeys(ctx context.Context, endpoint string, revision int64) (uint32, error) {
-	return sumKeys(ReadKeys(ctx, c.askAt(endpoint, pageTimeout), []byte(EveryKey), []byte(EveryKey), revision))
-}
-
-func sumKeys(keys iter.Seq2[*mvccpb.KeyValue, error]) (sum uint32, err error) {
-	for kv, err := range keys {
-		if err != nil {
-			return 0, err
-		}
-		sum += sumKey(kv)
+// CheckRows returns an error if reading all keys could crash the member, since etcd exits at a row that it cannot decode.
+// It is for a member whose data is known to differ. A user without the role root cannot find out, and gets no error.
+func (c Cluster) CheckRows(ctx context.Context, m world.Member) error {
+	report, err := c.ReadDatabase(ctx, m, func(etcddb.Row) error { return nil })
+	damage, isDamaged := errors.AsType[*etcddb.Damage](err)
+	switch {
+	case errors.Is(err, conn.ErrNotPermitted):
+		return nil
+	case isDamaged:
+		return fmt.Errorf("the database of %s is damaged (%s), and reading its keys could crash the member", m.Label(), cmp.Or(damage.Reason, string(damage.Verdict)))
+	case report.OddRows > 0:
+		return fmt.Errorf("the database of %s has inconsistent rows, and reading its keys could crash the member", m.Label())
 	}
-	return sum, nil
+	return err
 }
 
-func sumKey(kv *mvccpb.KeyValue) uint32 {
-	stored, _ := proto.Marshal(kv) // it was just decoded
-	return crc32.ChecksumIEEE(stored)
-}
-
-func (c Cluster) askAt(endpoint string, limit time.Duration) Ranger {
+// askMember returns the way to a member, with checkSender.
+func (c Cluster) askMember(m world.Member) Ranger {
 	return func(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (page *pb.RangeResponse, err error) {
-		err = c.Send(ctx, endpoint, limit, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+		err = c.Send(ctx, m.Endpoint, pageTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 			page, err = pb.NewKVClient(cc).Range(ctx, q, options...)
 			return err
 		})
-		return page, err
-	}
-}
-
-// askMember is askAt for the endpoint of a member, with checkSender.
-func (c Cluster) askMember(m world.Member, limit time.Duration) Ranger {
-	ask := c.askAt(m.Endpoint, limit)
-	return func(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (*pb.RangeResponse, error) {
-		page, err := ask(ctx, q, options...)
 		if err != nil {
 			return nil, err
 		}

@@ -35,15 +35,14 @@ const (
 type pager struct {
 	next, end []byte
 	limit     int64
-	most      int64 // that limit can become
-	depth     int   // zero for the whole rest
-	misses    int   // ranges in a row that had few keys
+	depth     int // zero for the whole rest
+	misses    int // ranges in a row that had few keys
 	isDone    bool
 }
 
 // newPager begins with a small page, since the size of the values is not known yet.
 func newPager(first, end []byte) *pager {
-	return &pager{next: first, end: end, limit: 16, most: pageKeys}
+	return &pager{next: first, end: end, limit: 16}
 }
 
 func (p *pager) readAll(ctx context.Context, ask Ranger, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
@@ -93,18 +92,10 @@ func (p *pager) makeRequest(revision int64) *pb.RangeRequest {
 	return q
 }
 
-// findPageEnd returns the end of the range of which a page has all keys.
-func findPageEnd(q *pb.RangeRequest, page *pb.RangeResponse) []byte {
-	if !page.More {
-		return q.RangeEnd
-	}
-	return slices.Concat(page.Kvs[len(page.Kvs)-1].Key, []byte{0})
-}
-
 // advance moves on after a page that has taken so long.
 func (p *pager) advance(q *pb.RangeRequest, page *pb.RangeResponse, took time.Duration) {
-	p.next = findPageEnd(q, page)
 	if !page.More {
+		p.next = q.RangeEnd
 		p.isDone = bytes.Equal(q.RangeEnd, p.end)
 		if page.Count < pageKeys/10 {
 			p.widen()
@@ -119,16 +110,13 @@ func (p *pager) advance(q *pb.RangeRequest, page *pb.RangeResponse, took time.Du
 	}
 	fitsBytes := 1 + p.limit*pageBytes/size
 	fitsTime := max(p.limit*int64(pageTime)/int64(max(took, 1)), fewestKeys)
-	p.limit = min(fitsBytes, fitsTime, 4*p.limit, p.most)
-	p.misses = 0
+	p.limit = min(fitsBytes, fitsTime, 4*p.limit, pageKeys)
+	first, last := page.Kvs[0].Key, page.Kvs[len(page.Kvs)-1].Key
+	p.next, p.misses = slices.Concat(last, []byte{0}), 0
 	if page.Count > mostCounted {
-		first, last := page.Kvs[0].Key, page.Kvs[len(page.Kvs)-1].Key
 		p.depth = max(p.depth+1, len(keyset.CommonPrefix(first, last)))
 	}
 }
-
-// halve makes the next page smaller.
-func (p *pager) halve() { p.limit = max(p.limit/2, 1) }
 
 // widen follows a range with few keys. It tries the neighbouring range before a wider one, and takes larger steps only
 // after many misses: a small range costs one round trip, but one that is too wide stalls writes.

@@ -2,9 +2,11 @@ package heavy
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -29,20 +31,21 @@ const (
 	smallestRow = 60   // bytes
 )
 
-// The probe walks the index of all keys and loads some values, which is about a fifth of the work of a cached hash.
+// The probe counts all keys. It decodes no row, so a damaged row cannot crash the member. Few keys are counted several
+// times, so that the time can be measured.
 const (
-	probedBytes   = 16 << 20
-	mostProbed    = 200 // keys, whose names are sent
+	countsPerList = 8 // listing the revisions of all keys was measured to take 5 to 7 times as long as counting them
+	probedKeys    = 200_000
+	mostCounts    = 64 // in one transaction; etcd allows 128 by default
 	probePerKey   = 200 * time.Nanosecond
-	probeRate     = 1e9 // bytes a second
 	probeOverhead = 20 * time.Millisecond
 	probeTimeout  = 10 * time.Second
 )
 
 // cost is the pause of a hash on a usual server, by its cause.
 type cost struct {
-	keys            int64
-	processor, disk time.Duration
+	keys             int64
+	list, rows, disk time.Duration
 }
 
 // findCost assumes the worst for what the metrics do not show. A page that is cached but not mapped counts as not cached.
@@ -52,9 +55,10 @@ func findCost(inUse int64, load Load) cost {
 	}
 	cached := max(load.Mapped-binaryBytes, 0)
 	return cost{
-		keys:      load.Keys,
-		processor: time.Duration(load.Keys)*perKey + time.Duration(load.Revisions)*perRevision + timeFor(inUse, cachedRate),
-		disk:      timeFor(max(inUse-cached, 0), diskRate),
+		keys: load.Keys,
+		list: time.Duration(load.Keys) * perKey,
+		rows: time.Duration(load.Revisions)*perRevision + timeFor(inUse, cachedRate),
+		disk: timeFor(max(inUse-cached, 0), diskRate),
 	}
 }
 
@@ -62,9 +66,14 @@ func timeFor(bytes int64, perSecond float64) time.Duration {
 	return time.Duration(float64(bytes) / perSecond * float64(time.Second))
 }
 
-// pauseAt returns the pause on a member whose processor takes so many times as long as the usual one.
-func (c cost) pauseAt(slowness float64) time.Duration {
-	return time.Duration(slowness*float64(c.processor)) + c.disk
+// speed is what the probe has measured of a member. The zero value stands for a usual server.
+type speed struct {
+	count    time.Duration // of all keys, once
+	slowness float64       // how many times as long as a usual server the member takes
+}
+
+func (c cost) pauseAt(s speed) time.Duration {
+	return max(c.list, countsPerList*s.count) + time.Duration(max(s.slowness, 1)*float64(c.rows)) + c.disk
 }
 
 // areQuick reports whether each member would hash with a short pause, and none is hashing already. It probes one member
@@ -76,7 +85,7 @@ func (c Cluster) areQuick(ctx context.Context, members []world.Member, loads fun
 	costs := map[string]cost{}
 	for _, m := range members {
 		costs[m.ID] = findCost(m.InUse, loads()[m.ID])
-		if costs[m.ID].pauseAt(1) > shortPause {
+		if costs[m.ID].pauseAt(speed{}) > shortPause {
 			return false
 		}
 	}
@@ -84,8 +93,8 @@ func (c Cluster) areQuick(ctx context.Context, members []world.Member, loads fun
 		return false
 	}
 	for _, m := range members {
-		slowness, err := c.measureSlowness(ctx, m, costs[m.ID].keys)
-		if err != nil || costs[m.ID].pauseAt(slowness) > shortPause {
+		measured, err := c.probe(ctx, m, costs[m.ID].keys)
+		if err != nil || costs[m.ID].pauseAt(measured) > shortPause {
 			return false
 		}
 	}
@@ -101,38 +110,26 @@ func isAnyHashing(loads map[string]Load) bool {
 	return false
 }
 
-// measureSlowness returns how many times as long as a usual server the member takes for the probe, but at least 1.
-func (c Cluster) measureSlowness(ctx context.Context, m world.Member, keys int64) (float64, error) {
-	ask := c.askMember(m, probeTimeout)
-	begun := time.Now()
-	if _, err := ask(ctx, &pb.RangeRequest{Key: []byte(EveryKey), CountOnly: true, Serializable: true}); err != nil {
-		return 0, err
-	}
-	roundTrip := time.Since(begun)
-
-	limit := min(max(probedBytes*keys/max(m.InUse, 1), 1), mostProbed)
-	begun = time.Now()
-	page, err := ask(ctx, &pb.RangeRequest{Key: []byte(EveryKey), RangeEnd: []byte(EveryKey), Limit: limit, KeysOnly: true, Serializable: true})
+func (c Cluster) probe(ctx context.Context, m world.Member, keys int64) (speed, error) {
+	roundTrip, err := c.timeCounts(ctx, m, &pb.RangeRequest{Key: []byte(EveryKey)}, 1)
 	if err != nil {
-		return 0, err
+		return speed{}, err
 	}
-	took := time.Since(begun) - roundTrip
-	loaded := min(m.InUse*int64(len(page.Kvs))/max(page.Count, 1), probedBytes)
-	usual := time.Duration(page.Count)*probePerKey + timeFor(loaded, probeRate) + probeOverhead
-	return max(float64(took)/float64(usual), 1), nil
+	counts := min(max(probedKeys/max(keys, 1), 1), mostCounts)
+	took, err := c.timeCounts(ctx, m, &pb.RangeRequest{Key: []byte(EveryKey), RangeEnd: []byte(EveryKey)}, counts)
+	took -= roundTrip
+	usual := time.Duration(counts*keys)*probePerKey + probeOverhead
+	return speed{count: took / time.Duration(counts), slowness: float64(took) / float64(usual)}, err
 }
 
-// EstimatePause returns for how long the slowest voter would not serve during CompareHashes; zero if clients would not
-// notice it. The estimate is rough, and assumes a slow disk.
-func (c Cluster) EstimatePause(ctx context.Context, cluster world.Cluster) (longest time.Duration) {
-	members := listReadable(cluster)
-	loads := c.readLoadsOnce(ctx, members)
-	if c.areQuick(ctx, members, loads) {
-		return 0
-	}
-	longest = shortPause
-	for _, m := range members {
-		longest = max(longest, findCost(m.InUse, loads()[m.ID]).pauseAt(1))
-	}
-	return longest
+// timeCounts returns how long a member takes to count the keys of a range so many times.
+func (c Cluster) timeCounts(ctx context.Context, m world.Member, q *pb.RangeRequest, times int64) (time.Duration, error) {
+	q.CountOnly, q.Serializable = true, true
+	counts := slices.Repeat([]*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: q}}}, int(times))
+	begun := time.Now()
+	err := c.Send(ctx, m.Endpoint, probeTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
+		_, err := pb.NewKVClient(cc).Txn(ctx, &pb.TxnRequest{Success: counts})
+		return err
+	})
+	return time.Since(begun), err
 }

@@ -36,6 +36,7 @@ const (
 	shortestSample = 200 * time.Millisecond
 	// margin is the factor by which a transfer may turn out slower than measured, and the growth faster.
 	margin        = 2
+	littleRoom    = 500e6 // bytes that busy clients fill within minutes
 	transferTries = 5
 	// statusTimeout is long, because the answer is queued behind the snapshot on a slow line.
 	statusTimeout = 30 * time.Second
@@ -118,8 +119,8 @@ func newSpace(state *pb.StatusResponse, quota int64) space {
 // a stream that nobody reads. quota is that of WithinQuota.
 func NeedsRelay(endpoint string, state *pb.StatusResponse, quota int64) bool {
 	s := newSpace(state, quota)
-	isNearQuota := s.canFillUp() && 2*s.inUse >= s.quota
-	return isNearQuota && strings.HasPrefix(endpoint, "https:")
+	isNearQuota := 2*s.inUse >= s.quota || s.room() < littleRoom
+	return s.canFillUp() && isNearQuota && s.inUse > Tiny && strings.HasPrefix(endpoint, "https:")
 }
 
 // canFillUp is false without a quota, and for a database that is full already.

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
@@ -20,7 +22,7 @@ import (
 )
 
 // ErrNoRoom says that a temporary snapshot was not received. It leaves half of the space, since a member may use that disk.
-var ErrNoRoom = errors.New("the snapshot would take more than half of the free space in TMPDIR")
+var ErrNoRoom = errors.New("the snapshot would take more than half of the free space in TMPDIR; free up space there, or set TMPDIR to another directory")
 
 // scratchPatience is how long a member may send nothing.
 const scratchPatience = time.Minute
@@ -30,18 +32,21 @@ const snapshotTimeout = 2 * time.Hour
 
 // ReadDatabase receives a member's snapshot into a temporary file, and checks it as etcddb.Database.Check does.
 func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(etcddb.Row) error) (etcddb.Report, error) {
+	return c.readDatabase(ctx, m, func(done, total int64) {
+		if total >= progress.Large {
+			c.say("reading the database of %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
+		}
+	}, visit)
+}
+
+func (c Cluster) readDatabase(ctx context.Context, m world.Member, report Progress, visit func(etcddb.Row) error) (etcddb.Report, error) {
 	f, err := keyset.CreateScratch()
 	if err != nil {
-		return etcddb.Report{}, err
+		return etcddb.Report{}, engine.Tag(err, ErrNoRoom)
 	}
 	defer f.Close()                     // it has no name, so this frees its space
 	if m.Quota == 0 && m.InUse > Tiny { // a tiny snapshot takes only a moment
 		m.Quota = c.ReadLoad(ctx, m).Quota
-	}
-	report := func(done, total int64) {
-		if total >= progress.Large {
-			c.say("reading the database of %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
-		}
 	}
 	var received int64
 	err = c.Send(ctx, m.Endpoint, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
@@ -50,6 +55,13 @@ func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(et
 	})
 	if err != nil {
 		return etcddb.Report{}, err
+	}
+	sums, err := etcddb.ComputeSums(ctx, f, received)
+	if err != nil {
+		return etcddb.Report{}, err
+	}
+	if sums.Stated == "" || sums.Pages != sums.Stated { // that says nothing about the member's data
+		return etcddb.Report{}, errors.New("the snapshot was damaged during the transfer")
 	}
 	db, err := etcddb.Open(f, received, "the snapshot")
 	if err != nil {
@@ -100,6 +112,16 @@ func receiveInto(ctx context.Context, p Permit, cc *grpc.ClientConn, f *os.File,
 		received += int64(len(block))
 		report(received, received+left)
 	}
+}
+
+// hasScratchRoom reports whether the snapshot of each member would fit into a temporary file.
+func hasScratchRoom(members []world.Member) bool {
+	f, err := keyset.CreateScratch()
+	if err != nil {
+		return false
+	}
+	defer f.Close() // it is empty
+	return !slices.ContainsFunc(members, func(m world.Member) bool { return m.Size > measureRoom(f) })
 }
 
 // measureRoom returns half of the free space beside a file.

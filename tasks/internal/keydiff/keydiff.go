@@ -50,12 +50,17 @@ func Compare(ctx context.Context, suspect, kept Member) Difference {
 		switch {
 		case err == nil:
 			return c.found
-		case ctx.Err() != nil:
-			return Difference{Unread: "the time for the comparison ran out", TimedOut: true}
-		case !errors.Is(err, rpctypes.ErrCompacted), try == lastTry:
-			return Difference{Unread: prose.OneLine(err.Error())}
+		case ctx.Err() != nil, !errors.Is(err, rpctypes.ErrCompacted), try == lastTry:
+			return explainUnread(ctx, err)
 		}
 	}
+}
+
+func explainUnread(ctx context.Context, err error) Difference {
+	if ctx.Err() != nil {
+		return Difference{Unread: "the time for the comparison ran out", TimedOut: true}
+	}
+	return Difference{Unread: prose.OneLine(err.Error())}
 }
 
 // The indexes of the two members in arrays.

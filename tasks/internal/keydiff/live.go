@@ -12,6 +12,11 @@ import (
 
 // CompareMembers is Compare for two members that have answered a survey.
 func CompareMembers(ctx context.Context, c heavy.Cluster, suspect, kept world.Member) Difference {
+	for _, m := range []world.Member{suspect, kept} {
+		if err := c.CheckRows(ctx, m); err != nil {
+			return explainUnread(ctx, err)
+		}
+	}
 	return Compare(ctx, live{c, suspect}, live{c, kept})
 }
 

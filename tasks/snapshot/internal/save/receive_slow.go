@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -57,7 +58,8 @@ func (t transfer) receiveFastest(ctx context.Context) (dbfile.Contents, error) {
 	}
 	got, hostErr := t.replaceFile(ctx, stored, t.progress)
 	if hostErr != nil && ctx.Err() == nil && !isFileError(hostErr) {
-		return got, fmt.Errorf("%w. Saving it on the member's host first has failed too: %v", err, hostErr)
+		cause, _, _ := strings.Cut(hostErr.Error(), ". ") // the rest would repeat the advice
+		return got, fmt.Errorf("%w. Saving it on the member's host first has failed too: %s", err, cause)
 	}
 	return got, hostErr
 }
