@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
@@ -38,11 +39,9 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 		if errors.Is(err, context.Canceled) {
 			return err
 		}
-		mayPause := w.Cluster.Budget().Tolerance() > 0 // else the quorum needs each member
-		if errors.Is(err, heavy.ErrNoHarmlessWay) && mayPause {
-			heavyOf(acc).AnnouncePause(ctx, staying)
+		if errors.Is(err, heavy.ErrNoHarmlessWay) && !w.Cluster.Budget().IsExposed() {
 			memo.Put(l.Kept, staying.ID, sourceIsUncompared(true))
-			return nil
+			return heavyOf(acc).AnnouncePause(ctx, w.Cluster)
 		}
 		if why := whyNotCompared(h, err, staying); why != "" && l.Warn != nil {
 			l.Warn("The data of the members is not compared", fmt.Sprintf(
@@ -91,23 +90,22 @@ func judgeSource(h *heavy.Comparison, c world.Cluster) world.Verdict {
 	if h.AreAnswersEqual() {
 		return world.Verdict{}
 	}
-	answered := heavy.Comparison{By: h.By}
-	odd := answered.Outliers()
+	right := h.Agreeing()
 	q := world.Check{
 		ID: "Q21",
 		Text: fmt.Sprintf("%s have different data (%s), and the new member could get the wrong data",
 			joinLabels(c, h.ListAnswered(), " and "), h.DescribeMethod()),
 		Help: advice.Inline("check", "--hash") + " compares all members, shows the keys that differ, and prints the commands that help",
 	}
-	if odd == nil {
+	withAllWrites := lists.Count(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind })
+	if 2*len(right) <= withAllWrites {
 		return world.Verdict{Checks: []world.Check{q}}
 	}
-	right := slices.DeleteFunc(h.ListAnswered(), func(id string) bool { return slices.Contains(odd, id) })
-	if len(right) == 0 || slices.Contains(right, c.Leader) {
+	if slices.Contains(right, c.Leader) {
 		return world.Verdict{}
 	}
 	q.Text = fmt.Sprintf("the data of %s differs from the data of the other members (%s), and the new member could receive the wrong data",
-		joinLabels(c, odd, " and "), h.DescribeMethod())
+		joinLabels(c, lists.Without(h.ListAnswered(), right...), " and "), h.DescribeMethod())
 	q.Help = "first move the leadership to one of the other members: " + c.AdviseLeader(*c.Member(right[0]))
 	return world.Verdict{Checks: []world.Check{q}}
 }

@@ -207,7 +207,11 @@ func precheckDisarm(ctx context.Context, l engine.Look, a DisarmArgs, w *world.W
 
 // checkEqualData refuses unless all voters are known to have the same data.
 func checkEqualData(ctx context.Context, a *access.Cluster, c world.Cluster) error {
-	h, err := heavyOf(a).CompareForChange(ctx, c)
+	compare := heavyOf(a).CompareForChange
+	if b := c.Budget(); b.Healthy < b.Voters { // the answer is no in any case, which is worth no pause
+		compare = heavyOf(a).Compare
+	}
+	h, err := compare(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -21,11 +21,13 @@ import (
 type Comparison struct {
 	Revision  int64
 	Equal     bool     // all that answered have the same data
-	Different []string // IDs of the members whose data differs from that of the majority; nil if there is no majority
+	Different []string // IDs of the members whose data is known to be wrong: it is damaged, lacks writes, or differs from that of the majority
 	Missing   []string // IDs of voters that did not answer
 	Denied    string   // the permission that the user lacks for it, and the remedy; else ""
 	// Unfinished says why voters that serve are Missing, if that is known and not a permission.
 	Unfinished string `json:",omitempty"`
+	// Damage says why the database of a member in Different cannot be read, by its ID.
+	Damage map[string]string `json:",omitempty"`
 }
 
 // newComparison takes the results of package heavy. It returns nil if no comparison was made, or if it was interrupted.
@@ -35,6 +37,14 @@ func newComparison(h *heavy.Comparison, err error) *Comparison {
 	}
 	h = h.KeepComparable() // compactions may have come between all tries
 	found := &Comparison{Revision: h.Revision, Equal: h.AreAnswersEqual(), Different: h.Outliers(), Missing: h.Missing}
+	for id, sum := range h.By {
+		if sum.Damage != "" {
+			if found.Damage == nil {
+				found.Damage = map[string]string{}
+			}
+			found.Damage[id] = sum.Damage
+		}
+	}
 	switch {
 	case errors.Is(err, conn.ErrNotPermitted):
 		found.Denied = err.Error()

@@ -23,19 +23,24 @@ func (a HealthArgs) postponesHash(l engine.Look, s healthState) bool {
 	return awaitHealth(a, newHealthResults(s)) != nil
 }
 
-// compareForHealth leaves a comparison that pauses the members to the run. A member that drops out is a result, and
-// only a missing permission or the end of the time is an error.
+// compareForHealth leaves a comparison that pauses the members to the run. A member that gives no HashKV is a result.
+// Snapshots that are unfinished and show no difference are an error, because the results would read like a difference.
 func compareForHealth(ctx context.Context, a *access.Cluster, c world.Cluster) (*heavy.Comparison, error) {
 	compare := heavyOf(a).CompareForChange
-	if isPlan := a.Look.Began.IsZero(); isPlan {
+	isPlan := a.Look.Began.IsZero()
+	if isPlan {
 		compare = heavyOf(a).Compare
 	}
 	h, err := compare(ctx, c)
 	switch {
-	case errors.Is(err, heavy.ErrNoHarmlessWay):
+	case errors.Is(err, heavy.ErrNoHarmlessWay) && isPlan:
 		return nil, engine.ErrImagined
+	case errors.Is(err, heavy.ErrNoHarmlessWay):
+		return nil, err
 	case errors.Is(err, conn.ErrNotPermitted), errors.Is(err, context.DeadlineExceeded), ctx.Err() != nil:
 		return h, cmp.Or(err, ctx.Err())
+	case h.OfSnapshots && h.AreAnswersEqual():
+		return h, err
 	}
 	return h, nil
 }
@@ -49,6 +54,8 @@ func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Clus
 	if err != nil {
 		return err
 	}
-	heavyOf(a).AnnouncePause(ctx, model)
+	if err := heavyOf(a).AnnouncePause(ctx, model); err != nil {
+		return engine.Definite(err)
+	}
 	return nil
 }

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -42,14 +43,20 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 	if err != nil {
 		return engine.Loss{} // the task fails with this error before it removes anything
 	}
+	quorum := model.Budget().Quorum
 	leaving := *m
 	leaving.Health = world.Healthy // a plan may have stopped it in the model
 	model.Members = append([]world.Member{leaving}, staying...)
 	isOutvoted := false
+	compareKeys := keydiff.CompareMembers
 	if leaving.Lacks == 0 {
-		h, _ := heavyOf(acc).Recall(ctx, model) // without an equal hash, the keys have to show that nothing is lost
+		h, err := heavyOf(acc).Recall(ctx, model) // without an equal hash, the keys have to show that nothing is lost
 		if h.HasEqual(id) {
 			return engine.Loss{}
+		}
+		isUnsuspected := errors.Is(err, heavy.ErrNoHarmlessWay) && h.AreAnswersEqual()
+		if isUnsuspected && len(staying) >= quorum {
+			compareKeys = keydiff.CompareUnchecked
 		}
 		agreeing := h.Agreeing()
 		isOutvoted = len(agreeing) > 1 && slices.Contains(h.ListAnswered(), id)
@@ -59,7 +66,7 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+progress.AtSlowRate(4*heavy.LargestInUse(model.Members)))
 	defer cancel()
-	d := keydiff.CompareMembers(ctx, heavyOf(acc), leaving, staying[0])
+	d := compareKeys(ctx, heavyOf(acc), leaving, staying[0])
 	if d.Relate(isOutvoted).Covers() {
 		return engine.Loss{}
 	}

@@ -22,7 +22,7 @@ import (
 // voters is unfinished; it wraps conn.ErrNotPermitted if a permission is missing, and may wrap ErrNoHarmlessWay.
 func (c Cluster) Compare(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
 	k := c.begin(ctx, cluster)
-	go k.loads() // to save round trips; the end needs the loads in any case
+	k.loads = readAhead(k.loads) // to save round trips; the end needs the loads in any case
 	if h, isKnown := k.recallEqual(); isKnown {
 		return k.share(h, nil)
 	}

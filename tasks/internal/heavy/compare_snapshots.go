@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc/status"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/size"
@@ -37,7 +39,16 @@ type snapshotComparison struct {
 	done, total int64 // bytes of all snapshots; done has the finished ones
 }
 
+// compareSnapshots begins again if a compaction has overtaken it. The second try has all the time until the next one.
 func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
+	h, err := k.compareSnapshotsOnce(ctx)
+	if errors.Is(err, errCompactedMeanwhile) {
+		return k.compareSnapshotsOnce(ctx)
+	}
+	return h, err
+}
+
+func (k *comparer) compareSnapshotsOnce(ctx context.Context) (*Comparison, error) {
 	c := &snapshotComparison{comparer: k, result: k.newComparison(), digests: map[string]*digest{}, begun: time.Now()}
 	c.result.OfSnapshots, c.result.Databases = true, map[string]Database{}
 	for _, m := range k.readable {
@@ -48,8 +59,26 @@ func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
 	for id, sum := range finishDigests(c.digests) {
 		c.result.add(id, sum)
 	}
+	err = cmp.Or(err, c.judgeDamage())
 	return c.result, k.explainUnfinished(c.result, err)
 }
+
+// judgeDamage makes outliers of the damaged members. Without an intact database beside them, nothing was compared.
+func (c *snapshotComparison) judgeDamage() error {
+	for _, m := range c.readable {
+		damage := c.result.Databases[m.ID].Damage
+		switch {
+		case damage == nil:
+		case len(c.digests) == 0:
+			return fmt.Errorf("the database of %s is damaged (%s), and no member has an intact one", c.cluster.UniqueLabel(m), describeDamage(damage))
+		default:
+			c.result.add(m.ID, Sum{Damage: describeDamage(damage)})
+		}
+	}
+	return nil
+}
+
+func describeDamage(d *etcddb.Damage) string { return cmp.Or(d.Reason, "it "+string(d.Verdict)) }
 
 // run goes on without a member that fails, unless the cause concerns all members.
 func (c *snapshotComparison) run(ctx context.Context) (failed error) {
@@ -71,7 +100,7 @@ func (c *snapshotComparison) run(ctx context.Context) (failed error) {
 		case IsSnapshotRefused(err), errors.Is(err, errCompactedMeanwhile):
 			return engine.Tag(err, ErrNoHarmlessWay)
 		default:
-			failed = cmp.Or(failed, err)
+			failed = cmp.Or(failed, engine.Tag(errors.New(status.Convert(err).Message()), err))
 		}
 	}
 	return failed
@@ -92,8 +121,7 @@ func (c *snapshotComparison) readMember(ctx context.Context, m world.Member, rep
 	found, err := c.readDatabase(ctx, m, report, d.add)
 	damage, isDamaged := errors.AsType[*etcddb.Damage](err)
 	switch {
-	case isDamaged:
-		c.result.add(m.ID, sumDamage(damage))
+	case isDamaged: // see judgeDamage
 	case err != nil:
 		return err
 	case found.Last < c.result.Revision:

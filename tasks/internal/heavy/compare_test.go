@@ -102,6 +102,48 @@ func TestDifferenceIsFound(t *testing.T) {
 	}
 }
 
+// A member that has joined has the damage of the leader.
+func TestDamageIsNoMajority(t *testing.T) {
+	damageFirst := func(c *fakeCluster, count int) {
+		c.evict()
+		for _, m := range c.members[:count] {
+			damages["a row that cannot be decoded"](m.rows)
+		}
+	}
+	withCluster(t, "two of three", func(t *testing.T, c *fakeCluster) {
+		damageFirst(c, 2)
+		h, err := c.Compare(t.Context(), c.surveyed)
+		if err != nil || !slices.Equal(h.Outliers(), []string{"1", "2"}) || !slices.Equal(h.Agreeing(), []string{"3"}) || h.HasEqual("1") {
+			t.Errorf("got %+v and %v, want that only 3 has the right data", h, err)
+		}
+	})
+	withCluster(t, "all", func(t *testing.T, c *fakeCluster) {
+		damageFirst(c, 3)
+		for range 2 { // nothing equal is remembered
+			h, err := c.Compare(t.Context(), c.surveyed)
+			if err == nil || len(h.Missing) != 3 || h.Databases["1"].Damage == nil {
+				t.Errorf("got %+v and %v, want the damage, and no comparison", h, err)
+			}
+		}
+	})
+}
+
+func TestCompactionRepeatsTheSnapshots(t *testing.T) {
+	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
+		c.evict()
+		c.members[1].snapshotTime = time.Second
+		time.AfterFunc(time.Second/2, func() {
+			for _, m := range c.members {
+				m.revision, m.rows = 1200, makeHistory(1200)
+				m.compact(1100, 2000)
+			}
+		})
+		if h := c.compareEqual(t); h.Revision != 1200 || len(c.hashed) > 0 {
+			t.Errorf("got %+v by %d hashes, want snapshots at revision 1200", h, len(c.hashed))
+		}
+	})
+}
+
 func TestSnapshotsShowLostWrites(t *testing.T) {
 	for odd := range 3 {
 		withCluster(t, fmt.Sprint(odd+1), func(t *testing.T, c *fakeCluster) {
@@ -296,9 +338,9 @@ func TestPauseIsAnnounced(t *testing.T) {
 			}
 			isAnnounced := false
 			c.Look.Warn = func(string, string) { isAnnounced = true }
-			c.AnnouncePause(t.Context(), c.surveyed)
-			if isAnnounced != (test.isEvicted && test.lacksRoom) || len(c.hashed) > 0 {
-				t.Errorf("the plan has announced a pause: %t, after %d hashes", isAnnounced, len(c.hashed))
+			err := c.AnnouncePause(t.Context(), c.surveyed)
+			if err != nil || isAnnounced != (test.isEvicted && test.lacksRoom) || len(c.hashed) > 0 {
+				t.Errorf("the plan has announced a pause: %t, after %d hashes, with %v", isAnnounced, len(c.hashed), err)
 			}
 			h, err := c.CompareForChange(t.Context(), c.surveyed)
 			if err != nil || !h.AllEqual() || c.mostHashing > 1 || !slices.Equal(c.hashed, test.hashed) {
@@ -306,6 +348,36 @@ func TestPauseIsAnnounced(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnannouncedPauseWaitsForTheNextPlan(t *testing.T) {
+	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
+		c.evict()
+		for _, isResumed := range []bool{false, true} {
+			if err := c.AnnouncePause(t.Context(), c.surveyed); err != nil {
+				t.Fatal(err)
+			}
+			c.removeScratch()
+			_, err := c.CompareForChange(t.Context(), c.surveyed)
+			if hasPaused := len(c.hashed) > 0; hasPaused != isResumed || errors.Is(err, ErrNoHarmlessWay) == isResumed {
+				t.Errorf("resumed: %t: got %v after hashes of %v", isResumed, err, c.hashed)
+			}
+		}
+	})
+}
+
+func TestQuorumIsNeverPaused(t *testing.T) {
+	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
+		c.evict()
+		c.removeScratch()
+		c.surveyed.Members[2].Health = world.Unhealthy
+		ofPlan := c.AnnouncePause(t.Context(), c.surveyed)
+		c.Look.Kept = &engine.Kept{}
+		_, ofRun := c.CompareForChange(t.Context(), c.surveyed)
+		if !errors.Is(ofPlan, ErrNoRoom) || !errors.Is(ofRun, ErrNoRoom) || len(c.hashed) > 0 {
+			t.Errorf("got %v and %v after hashes of %v, want two refusals and no hash", ofPlan, ofRun, c.hashed)
+		}
+	})
 }
 
 func TestLongHashesWaitForEachOther(t *testing.T) {

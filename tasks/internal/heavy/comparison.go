@@ -31,6 +31,16 @@ type Sum struct {
 	Hash    uint32
 	Compact int64 // the compacted revision; only hashes with the same one are comparable
 	Behind  bool  // the member lacks the revision although it served a linearizable read
+	// Damage says why the member's snapshot could not be read to its end. It is set only if that of another member could.
+	Damage string
+}
+
+// isFaulty reports whether the data is wrong, however many members have the same.
+func (s Sum) isFaulty() bool { return s.Behind || s.Damage != "" }
+
+// listSound returns the IDs of the voters that have a hash of their data, sorted.
+func (h *Comparison) listSound() []string {
+	return lists.Filter(h.ListAnswered(), func(id string) bool { return !h.By[id].isFaulty() })
 }
 
 // DescribeMethod says in a few words what was compared.
@@ -58,37 +68,30 @@ func (h *Comparison) ListAnswered() []string { return slices.Sorted(maps.Keys(h.
 func (h *Comparison) IsComparable() bool {
 	compacted := map[int64]bool{}
 	for _, got := range h.By {
-		if !got.Behind {
+		if !got.isFaulty() {
 			compacted[got.Compact] = true
 		}
 	}
 	return len(compacted) <= 1
 }
 
-// Outliers is the IDs of the voters with wrong data: those that have lost writes, however many
-// they are, else those that differ from the majority. It is nil if no majority has the same data.
+// Outliers is the IDs of the voters with wrong data: those that are damaged or have lost writes, however many they
+// are, and those that differ from a majority of all voters.
 func (h *Comparison) Outliers() []string {
-	if behind := slices.DeleteFunc(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind }); len(behind) > 0 {
-		return behind
+	right := h.Agreeing()
+	if hasMajority := 2*len(right) > len(h.By)+len(h.Missing); !hasMajority {
+		right = h.listSound()
 	}
-	with := map[Sum][]string{}
-	for id, got := range h.By {
-		with[got] = append(with[got], id)
-	}
-	for same, ids := range with {
-		if 2*len(ids) > len(h.By)+len(h.Missing) {
-			return lists.Filter(h.ListAnswered(), func(id string) bool { return h.By[id] != same })
-		}
-	}
-	return nil
+	return lists.Filter(h.ListAnswered(), func(id string) bool { return !slices.Contains(right, id) })
 }
 
 // Agreeing is the IDs of the voters with the hash that most have; nil if there is no such hash. Unlike for
-// outliers, voters that gave none or have lost writes do not count.
+// outliers, voters that gave none, are damaged or have lost writes do not count.
 func (h *Comparison) Agreeing() []string {
-	whole := lists.Filter(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind })
-	for _, id := range whole {
-		if same := lists.Filter(whole, func(other string) bool { return h.By[other] == h.By[id] }); 2*len(same) > len(whole) {
+	sound := h.listSound()
+	for _, id := range sound {
+		same := lists.Filter(sound, func(other string) bool { return h.By[other] == h.By[id] })
+		if 2*len(same) > len(sound) {
 			return same
 		}
 	}
@@ -100,7 +103,7 @@ func (h *Comparison) KeepComparable() *Comparison {
 	if h.IsComparable() {
 		return h
 	}
-	hashed := lists.Filter(h.ListAnswered(), func(id string) bool { return !h.By[id].Behind })
+	hashed := h.listSound()
 	var largest []string
 	for _, id := range hashed {
 		group := lists.Filter(hashed, func(other string) bool { return h.By[other].Compact == h.By[id].Compact })
@@ -117,9 +120,9 @@ func (h *Comparison) KeepComparable() *Comparison {
 	return kept
 }
 
-// HasEqual reports whether another voter is known to have the same data as this one, and neither has lost writes.
+// HasEqual reports whether another voter is known to have the same data as this one, and neither is damaged or has lost writes.
 func (h *Comparison) HasEqual(id string) bool {
 	own, hasAnswered := h.By[id]
 	isEqual := func(other string) bool { return other != id && h.By[other] == own }
-	return hasAnswered && !own.Behind && slices.ContainsFunc(h.ListAnswered(), isEqual)
+	return hasAnswered && !own.isFaulty() && slices.ContainsFunc(h.ListAnswered(), isEqual)
 }

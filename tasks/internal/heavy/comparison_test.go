@@ -24,3 +24,10 @@ func TestOutliersAreThoseBehind(t *testing.T) {
 		t.Errorf("got %q, want a and b", got)
 	}
 }
+
+func TestFaultyMemberHidesNoOtherOutlier(t *testing.T) {
+	h := Comparison{By: map[string]Sum{"a": {Damage: "torn"}, "b": {Hash: 1}, "c": {Hash: 7}, "d": {Hash: 7}, "e": {Hash: 7}}}
+	if got := h.Outliers(); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("got %q, want a and b", got)
+	}
+}

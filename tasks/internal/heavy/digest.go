@@ -78,8 +78,3 @@ func finishDigests(byID map[string]*digest) map[string]Sum {
 	}
 	return sums
 }
-
-// sumDamage returns the sum of a database that cannot be read. Members that have copied the damage have the same.
-func sumDamage(d *etcddb.Damage) Sum {
-	return Sum{Hash: crc32.Checksum([]byte(d.Error()), castagnoli)}
-}

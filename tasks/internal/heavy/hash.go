@@ -77,3 +77,17 @@ func (c Cluster) readLoads(ctx context.Context, members []world.Member) map[stri
 func (c Cluster) readLoadsOnce(ctx context.Context, members []world.Member) func() map[string]Load {
 	return sync.OnceValue(func() map[string]Load { return c.readLoads(ctx, members) })
 }
+
+// readAhead calls read beside the caller. The returned function waits for the result.
+func readAhead[T any](read func() T) func() T {
+	var result T
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		result = read()
+	}()
+	return func() T {
+		<-done
+		return result
+	}
+}

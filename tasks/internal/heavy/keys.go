@@ -1,7 +1,6 @@
 package heavy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +55,7 @@ func (c Cluster) CheckRows(ctx context.Context, m world.Member) error {
 	case errors.Is(err, conn.ErrNotPermitted):
 		return nil
 	case isDamaged:
-		return fmt.Errorf("the database of %s is damaged (%s), and reading its keys could crash the member", m.Label(), cmp.Or(damage.Reason, string(damage.Verdict)))
+		return fmt.Errorf("the database of %s is damaged (%s), and reading its keys could crash the member", m.Label(), describeDamage(damage))
 	case report.OddRows > 0:
 		return fmt.Errorf("the database of %s has inconsistent rows, and reading its keys could crash the member", m.Label())
 	}

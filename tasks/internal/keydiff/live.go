@@ -17,6 +17,12 @@ func CompareMembers(ctx context.Context, c heavy.Cluster, suspect, kept world.Me
 			return explainUnread(ctx, err)
 		}
 	}
+	return CompareUnchecked(ctx, c, suspect, kept)
+}
+
+// CompareUnchecked is CompareMembers without snapshots. A damaged row would crash a member, so it is only for members
+// that are not known to differ, and of which the quorum can spare one.
+func CompareUnchecked(ctx context.Context, c heavy.Cluster, suspect, kept world.Member) Difference {
 	return Compare(ctx, live{c, suspect}, live{c, kept})
 }
 

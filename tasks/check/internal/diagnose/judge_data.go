@@ -23,7 +23,7 @@ func (j *judge) judgeData() {
 	for _, id := range d.Different {
 		m := j.Cluster.Member(id)
 		if m != nil && j.differs(*m) {
-			j.offerReplacement(j.add(Critical, "data-differs", j.Label(id), DataDiffers{}), id)
+			j.offerReplacement(j.add(Critical, "data-differs", j.Label(id), DataDiffers{Damage: d.Damage[id]}), id)
 		}
 	}
 	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {

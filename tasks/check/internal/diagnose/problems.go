@@ -145,8 +145,8 @@ type (
 		Member     world.Member
 		VotersDown bool
 	}
-	// DataDiffers is a member with other data than the majority.
-	DataDiffers struct{}
+	// DataDiffers is a member with other data than the majority, or with a database that cannot be read.
+	DataDiffers struct{ Damage string }
 	// NoMajority is voters with different data, of which no majority agrees.
 	NoMajority struct{}
 	// HashDenied is a comparison that etcd's user may not make.

@@ -35,6 +35,9 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.LacksWrites:
 		return say("Member "+f.About+" "+p.Member.DescribeLoss()+". Its clients read old data.", "Replace the member: it then gets the leader's data.")
 	case diagnose.DataDiffers:
+		if p.Damage != "" {
+			return say(fmt.Sprintf("The database of member %s is damaged: %s. Another member has an intact one.", f.About, p.Damage), cureReplace)
+		}
 		return say(fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", f.About, w.Data.Revision), cureReplace)
 	case diagnose.MembersDiverged:
 		return say("The members have diverged: clients have made writes that only some members have.",
@@ -47,7 +50,7 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 	case diagnose.HashMissing:
 		if w.Data.Unfinished != "" {
 			return say("The comparison of the data was not finished: "+prose.OneLine(w.Data.Unfinished)+".",
-				"Make sure that the members answer, and run `"+w.Command("check", "--hash")+"` on a machine near them. It waits up to two hours.")
+				"Remove that cause, and run `"+w.Command("check", "--hash")+"`. It waits up to two hours, and is fastest on a machine near the members.")
 		}
 		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
 	case diagnose.DataWentBack:
