@@ -13,6 +13,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // cacheState says whether the members' databases are in the page cache when a job begins.
@@ -67,7 +69,7 @@ func (c *cluster) setCacheOf(ctx context.Context, n, pid int, state cacheState) 
 	if state == cached {
 		err = c.load(ctx, n, db)
 	} else {
-		err = errors.Join(pageOut(pid), unix.Fadvise(int(db.Fd()), 0, 0, unix.FADV_DONTNEED))
+		err = errors.Join(rig.PageOut(pid), unix.Fadvise(int(db.Fd()), 0, 0, unix.FADV_DONTNEED))
 	}
 	if err != nil {
 		return err
@@ -87,34 +89,6 @@ func (c *cluster) load(ctx context.Context, n int, db *os.File) error {
 	}
 	_, err := c.clients[n].HashKV(ctx, clientURL(n), 0)
 	return err
-}
-
-// pageOut takes the pages of its database from an etcd, as a shortage of memory does. The kernel keeps a mapped page
-// in its cache whatever fadvise says.
-func pageOut(pid int) error {
-	const step = 256 << 20 // one call takes less than 2 GiB
-	process, err := unix.PidfdOpen(pid, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(process)
-	for line := range strings.Lines(readText(fmt.Sprintf("/proc/%d/maps", pid))) {
-		if !strings.HasSuffix(line, "/snap/db\n") {
-			continue
-		}
-		var start, end uintptr
-		if _, err := fmt.Sscanf(line, "%x-%x", &start, &end); err != nil {
-			return err
-		}
-		for ; start < end; start += step {
-			area := [2]uintptr{start, min(step, end-start)} // an iovec of the other process
-			_, _, errno := unix.Syscall6(unix.SYS_PROCESS_MADVISE, uintptr(process), uintptr(unsafe.Pointer(&area)), 1, unix.MADV_PAGEOUT, 0, 0)
-			if errno != 0 {
-				return fmt.Errorf("process_madvise: %w", errno)
-			}
-		}
-	}
-	return nil
 }
 
 // measureCached returns how many percent of a file are in the page cache.

@@ -78,6 +78,25 @@ func fill(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+func evict(ts *testscript.TestScript, neg bool, args []string) {
+	requireArgs(ts, neg, args, "evict")
+	for _, h := range script.Sandbox(ts).Hosts() {
+		if pid := findEtcd(ts, h.Name); pid > 0 {
+			ts.Check(rig.PageOut(pid))
+		}
+	}
+}
+
+// findEtcd returns the process of a host's member; 0 if there is none.
+func findEtcd(ts *testscript.TestScript, name string) int {
+	s := script.Sandbox(ts)
+	host, err := s.Host(context.Background(), name)
+	ts.Check(err)
+	unit, err := host.Unit(context.Background(), s.Unit())
+	ts.Check(err)
+	return unit.MainPID
+}
+
 func churn(ts *testscript.TestScript, neg bool, args []string) {
 	requireArgs(ts, neg, args, "churn")
 	c, value := dialFirst(ts), strings.Repeat(rand.Text(), 4000)
@@ -108,20 +127,16 @@ func hold(ts *testscript.TestScript, neg bool, args []string) {
 
 func throttle(ts *testscript.TestScript, neg bool, args []string) {
 	requireArgs(ts, neg, args, "throttle HOST PERCENT")
-	s := script.Sandbox(ts)
-	host, err := s.Host(context.Background(), args[0])
-	ts.Check(err)
-	unit, err := host.Unit(context.Background(), s.Unit())
-	ts.Check(err)
-	if unit.MainPID <= 0 {
+	pid := findEtcd(ts, args[0])
+	if pid <= 0 {
 		ts.Fatalf("%s runs no etcd", args[0])
 	}
 	const period = 200 * time.Millisecond // much less than the election timeout
 	running := period * time.Duration(parseNumber(ts, args[1])) / 100
 	untilEnd(ts, func(ctx context.Context) {
-		for engine.Sleep(ctx, running) && syscall.Kill(unit.MainPID, syscall.SIGSTOP) == nil {
+		for engine.Sleep(ctx, running) && syscall.Kill(pid, syscall.SIGSTOP) == nil {
 			time.Sleep(period - running)
-			_ = syscall.Kill(unit.MainPID, syscall.SIGCONT) // if etcd has ended, the next signal ends the loop
+			_ = syscall.Kill(pid, syscall.SIGCONT) // if etcd has ended, the next signal ends the loop
 		}
 	})
 }

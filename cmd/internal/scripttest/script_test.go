@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -52,6 +53,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	writer start          has clients use all members all the time, until writer stop
 //	writer stop           prints how they were served, and judges it: see package load
 //	fill COUNT BYTES      writes so many keys with values of that size, quickly
+//	evict                 takes the databases of the running members out of their memory; needs [evicts]
 //	churn                 has a client overwrite keys with 2 MB/s and compact them, until the script ends
 //	hold KEY TTL          has a client keep a key alive with a lease, until the script ends
 //	throttle HOST PERCENT lets the etcd of a host run only for that share of the time, until the script ends
@@ -70,7 +72,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	s3 fail FIELD=VALUE…  has requests fail, such as status=503 code=SlowDown times=3: see s3test.Fault
 //	s3 heal               ends that
 //
-// and the conditions [s3], that there is such a server, [ansible], that it is installed,
+// and the conditions [s3], that there is such a server, [ansible], that it is installed, [evicts], root on Linux,
 // [long] (slow tests are wanted), [etcd:3.5], an etcd of that
 // version below $ETCDPLAY_ETCDS, [large], that $ETCDPLAY_LARGE asks for what takes
 // minutes and some ten GiB of disk, and [namespaces], a system that lets a script have
@@ -107,7 +109,7 @@ func commands() map[string]script.Command {
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
 		"clients": clientsCommand, "reboot": rebootCommand, "segments": segmentsCommand,
-		"rot": rot, "fill": fill, "churn": churn, "hold": hold, "throttle": throttle, "hashes": printHashes, "grows": awaitGrowth,
+		"rot": rot, "fill": fill, "evict": evict, "churn": churn, "hold": hold, "throttle": throttle, "hashes": printHashes, "grows": awaitGrowth,
 	})
 	return all
 }
@@ -172,6 +174,8 @@ func condition(name string) (bool, error) {
 		return err == nil, nil
 	case name == "large":
 		return os.Getenv("ETCDPLAY_LARGE") != "", nil
+	case name == "evicts":
+		return runtime.GOOS == "linux" && os.Geteuid() == 0, nil
 	case name == "chosen":
 		return os.Getenv("ETCDPLAY_SCRIPT_ETCD") != "", nil
 	case name == "namespaces":
