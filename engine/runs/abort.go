@@ -13,7 +13,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
-	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -33,7 +32,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	m.emit(Event{Kind: RunStart, Message: p.Name})
 	w := runWalk{runner: m, program: p}
 	var hooksErr error // the run is closed all the same
-	onlyCloses := m.past.WhyAbortOnlyCloses(opts.StateDir)
+	onlyCloses := m.state.WhyAbortOnlyCloses(opts.StateDir, m.takenOverBy)
 	err := m.surveyAtStart(ctx)
 	if err == nil {
 		err = errAborted
@@ -49,8 +48,8 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	m.endNote(ctx, string(RunAborted))
 	now := m.env.now()
 	exposed := m.exposure.End(now)
-	noQuorum := m.past.Outage + m.exposure.Outage.End(now) // before past is read again, and includes this process
-	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.past.Exposed + exposed, sent: m.sent}
+	noQuorum := m.state.Outage + m.exposure.Outage.End(now)
+	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.state.Exposed + exposed, sent: m.sent}
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
 		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, m.newFailure(err)
 	} else if hooksErr != nil {
@@ -59,11 +58,6 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, &Failure{Cause: err.Error()}
 	}
 	out.LeftHooks = m.reportHooks(nil, true)
-	if payloads, err := journal.Read(r.Dir); err == nil { // else only what earlier processes recorded is listed
-		if all, err := history.ReadLines(payloads); err == nil {
-			m.past = all
-		}
-	}
 	if len(m.joinedEndpoints()) > 0 {
 		c := m.surveyQuietly(ctx)
 		out.Voters = m.listMovedVoters(&c)
@@ -73,7 +67,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if onlyCloses != nil {
 		d = *onlyCloses
 	}
-	if m.past.WayBack.State == history.WayBackDone {
+	if m.state.WayBack.State == history.WayBackDone {
 		m.emit(Event{Kind: Finding, Message: "The run was rolled back and is closed. " + advice.Inline("report", r.Identity.ID) + " lists each change that it has made."})
 	} else if len(d.Notes) > 0 || onlyCloses != nil {
 		m.warn(d)
@@ -87,6 +81,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		end.Diagnostics = engine.Diagnostics{{Severity: engine.Error, Code: outcome.CodeEffect, Summary: "Cleanup skipped", Detail: out.Failure.Cause}}
 	}
 	end.CarryOver = m.listCarryOver()
+	verifyState(m)
 	m.emit(end)
 	return out
 }
@@ -97,8 +92,8 @@ func (r *runner) remainingWork() engine.Diagnostic {
 		Severity: engine.Warning, Code: CodeRemains, Summary: "Changes remain",
 		Detail: "The run is closed. Its changes stay in place. To continue from there, start a new run.",
 	}
-	d.Notes = r.past.DescribeChanges(r.undone)
-	for _, address := range slices.Sorted(maps.Keys(r.past.Open)) {
+	d.Notes = r.state.DescribeChanges(r.undone)
+	for _, address := range slices.Sorted(maps.Keys(r.state.Open)) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}
 	for _, address := range lists.Without(r.owing, r.skipped...) {
@@ -107,10 +102,10 @@ func (r *runner) remainingWork() engine.Diagnostic {
 	for _, address := range r.skipped {
 		d.Notes = append(d.Notes, address+": this cleanup was skipped")
 	}
-	if r.past.Members != nil {
-		for _, m := range r.past.Members.Members {
+	if r.state.Members != nil {
+		for _, m := range r.state.Members.Members {
 			live := r.world.Cluster.Member(m.ID)
-			if r.past.Own[m.ID] != "" && m.Learner && (live == nil || live.Learner) {
+			if r.state.Own[m.ID] != "" && m.Learner && (live == nil || live.Learner) {
 				d.Detail += fmt.Sprintf("\n\nThe member %s at %s was added by this run and is still a learner; to remove it: %s",
 					m.ID, strings.Join(m.PeerURLs, ", "), advice.Run("remove-member", "id="+m.ID))
 			}

@@ -24,7 +24,7 @@ func (p *runPhase) judgeOpenCommands(err error) error {
 	}
 	isAnyRunning, isCommandRunning := false, false
 	for _, t := range p.ph.Tasks {
-		if p.past.MayBeRunning(p.prefix + "task." + t.Name) {
+		if p.state.MayBeRunning(p.prefix + "task." + t.Name) {
 			isAnyRunning = true
 			isCommandRunning = isCommandRunning || t.Type.Opaque
 		}
@@ -44,7 +44,7 @@ func (p *runPhase) judgeOpenCommands(err error) error {
 // temporary, and a closed run cannot be cleaned up any more. So only an abort that follows a failed one does that.
 func (w *runWalk) closeDespite(ctx context.Context, err error) bool {
 	isStopped := ctx.Err() != nil || errors.Is(err, ErrInterrupted)
-	hasRollbackFailed := w.past.WayBack.FailedAbort > w.past.ProcessCount // see keepOpen
+	hasRollbackFailed := w.state.WayBack.FailedAbort == w.state.ProcessCount // see keepOpen
 	if isStopped || hasRollbackFailed || errors.Is(err, ErrState) || w.lostLease(ctx, err) {
 		return false
 	}
@@ -62,12 +62,12 @@ func (w *runWalk) closeDespite(ctx context.Context, err error) bool {
 
 // hasLastAbortFailed reports whether the process before this one was an abort that ended with an error of its own.
 func (r *runner) hasLastAbortFailed() bool {
-	stop, processes := r.past.Stop, r.past.Processes
-	if stop == nil || len(processes) == 0 {
+	operation, stop := r.state.PreviousProcess()
+	if stop == nil {
 		return false
 	}
 	wasStopped := stop.Exit == ExitInterrupted || stop.Exit == ExitLocked
-	return processes[len(processes)-1].Operation == "abort" && !wasStopped
+	return operation == "abort" && !wasStopped
 }
 
 // listUnreachedCleanup returns the cleanup that the run still owes. The tasks of a called playbook are not known
@@ -75,19 +75,19 @@ func (r *runner) hasLastAbortFailed() bool {
 func (w *runWalk) listUnreachedCleanup() (names []string) {
 	for i, ph := range w.program.Phases {
 		key := w.phaseKey(i)
-		if w.past.Phases[key].State == history.PhaseBegun || w.past.HasUnfinishedRescue(ph, w.prefix, key) {
+		if w.state.Phases[key].State == history.PhaseBegun || w.state.HasUnfinishedRescue(ph, w.prefix, key) {
 			names = append(names, w.listCleanup(ph, evaluate.NewScope(w.env.Identity))...)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(w.past.Phases)) {
-		state, call := w.past.Phases[key].State, evaluate.CallPath(key)
+	for _, key := range slices.Sorted(maps.Keys(w.state.Phases)) {
+		state, call := w.state.Phases[key].State, evaluate.CallPath(key)
 		isUnfinished := state != history.PhaseOK && state != history.PhaseSkipped
 		if isUnfinished && call != "" && !IsHook(key) {
 			names = append(names, "any cleanup within "+strings.TrimSuffix(call, "/"))
 		}
 	}
 	t, first := evaluate.FindWayBack(w.program)
-	if t != nil && w.past.HasEntered(w.phaseKey(first)) && w.past.WayBack.State != history.WayBackDone {
+	if t != nil && w.state.HasEntered(w.phaseKey(first)) && w.state.WayBack.State != history.WayBackDone {
 		names = append(names, w.prefix+"task."+t.Name)
 	}
 	return names
@@ -101,7 +101,7 @@ func (w *runWalk) listCleanup(ph *engine.Phase, s *engine.Scope) (addresses []st
 		address := w.prefix + "task." + t.Name
 		rounds, isKnown := evaluate.ListPossibleRounds(t, address, s)
 		isRuledOut := evaluate.IsNeverTrue(t.When, s) || (isKnown && len(rounds) == 0)
-		isDue := !w.past.IsDone(address) && !isRuledOut
+		isDue := !w.state.IsDone(address) && !isRuledOut
 		if isDue && evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
 			addresses = append(addresses, address)
 		}
@@ -116,7 +116,7 @@ func (w *runWalk) scopeAfterAnyEnd(open *engine.Phase, s *engine.Scope) *engine.
 	for _, ph := range w.program.Phases {
 		for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
 			if _, hasResults := s.Tasks[t.Name]; !hasResults || ph == open {
-				s.Tasks[t.Name] = w.past.OpenResults(w.prefix, t)
+				s.Tasks[t.Name] = w.state.OpenResults(w.prefix, t)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (p *runPhase) noteSkippedCleanup(s *engine.Scope) {
 		return
 	}
 	why := "Their phase could not be finished."
-	if open := slices.Sorted(maps.Keys(p.past.Open)); len(open) > 0 {
+	if open := slices.Sorted(maps.Keys(p.state.Open)); len(open) > 0 {
 		why = "It is not known whether " + strings.Join(open, ", ") + " has ended or taken effect."
 	}
 	p.noteSkipped(why, p.listCleanup(p.ph, s)...)
@@ -150,7 +150,7 @@ func (p *runPhase) noteUnevaluated(t *engine.Task, err error) {
 // noteForgottenCleanup notes the failed always tasks of called playbooks that the abort has not come to. Once the
 // caller's phase has run its own cleanup, the call counts as not run.
 func (r *runner) noteForgottenCleanup() {
-	forgotten := lists.Filter(r.past.ListFailedAlways(), func(address string) bool {
+	forgotten := lists.Filter(r.state.ListFailedAlways(), func(address string) bool {
 		_, hasRun := r.results[address]
 		isNamed := evaluate.BelongsTo(address, slices.Concat(r.owing, r.skipped))
 		return CallPath(address) != "" && !hasRun && !isNamed

@@ -28,7 +28,7 @@ func (x *taskRun) refuseUnapproved(predicted cty.Value) error {
 	e := Entry{Address: x.address, Type: x.t.Type.Name, Host: x.host, Place: x.place, Adapts: x.t.Type.Adapts, Needed: true, Args: x.args, Results: predicted}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if why := planner.WhyUnapproved(x.env.Approved, &e, x.past, x.format); why != "" {
+	if why := planner.WhyUnapproved(x.env.Approved, &e, x.state, x.format); why != "" {
 		return planner.UnapprovedError(x.env.Identity.ID, why)
 	}
 	return nil

@@ -117,7 +117,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	repeat := x.asRepeat(state)
-	if done, earlier, remains := x.past.FindRemaining(repeat); remains {
+	if done, earlier, remains := x.findRemaining(repeat); remains {
 		x.emitStart(done)
 		x.how, x.changed = Already, false
 		return earlier, nil
@@ -139,7 +139,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if !planned.Needed && predicted.IsWhollyKnown() {
 		x.how, x.changed = Already, false
 		plain, _ := predicted.UnmarkDeep()
-		return x.past.WithEarlierChange(repeat, predicted), x.verify(ctx, look, plain)
+		return x.withEarlierChange(repeat, predicted), x.verify(ctx, look, plain)
 	}
 	if err := x.guardNeighbours(ctx, look, planned); err != nil {
 		return cty.NilVal, err
@@ -251,7 +251,7 @@ func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engi
 			return cty.NilVal, err // stopped at once; resume checks it
 		}
 		err = fmt.Errorf("the change was made, but its result could not be verified: %w", err)
-		return cty.NilVal, cmp.Or(x.recordFailure(history.EffectThere, err, x.membersAfter(x.address, x.advanceBy(results))), err)
+		return cty.NilVal, cmp.Or(x.recordFailure(history.EffectThere, err, x.advanceBy(results)), err)
 	}
 	killPoint("P5 " + x.address)
 	return results, nil
@@ -262,6 +262,16 @@ func (x *taskRun) asRepeat(state engine.State) history.Repeat {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return history.Repeat{Task: x.t, Address: x.address, Host: x.host, Args: x.plain, State: state, FollowsCleanup: len(x.undone) > 0}
+}
+
+func (x *taskRun) findRemaining(repeat history.Repeat) (engine.Planned, cty.Value, bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.state.FindRemaining(repeat)
+}
+
+func (x *taskRun) withEarlierChange(repeat history.Repeat, results cty.Value) cty.Value {
+	return readState(x.runner, func(s *history.State) cty.Value { return s.WithEarlierChange(repeat, results) })
 }
 
 // planNow calls the type's Plan with the present state.

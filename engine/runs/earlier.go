@@ -6,19 +6,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
-	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
-// listEarlier is engine.Look.Earlier. It reads the journal, so that a resumed run sees the same as one that was
-// never interrupted.
+// listEarlier is engine.Look.Earlier. A resumed run sees the same as one that was never interrupted.
 func (x *taskRun) listEarlier() ([]engine.Step, error) {
-	payloads, err := x.readJournal()
-	if err != nil {
-		return nil, err
-	}
 	var steps []engine.Step
 	begun := "" // the address of the last step, until it is done
-	for _, payload := range payloads {
+	for _, payload := range readState(x.runner, (*history.State).Lines) {
 		var l struct {
 			history.DoneLine
 			State json.RawMessage `json:"state"`
@@ -46,10 +40,4 @@ func (x *taskRun) listEarlier() ([]engine.Step, error) {
 		}
 	}
 	return steps, nil
-}
-
-func (r *runner) readJournal() ([]json.RawMessage, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return journal.Read(r.dir)
 }

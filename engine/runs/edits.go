@@ -95,5 +95,5 @@ func (h notingHost) WriteFile(ctx context.Context, path string, f conn.File) err
 func (r *runner) listCarryOver() []CarriedValue {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past.ListCarryOver()
+	return r.state.ListCarryOver()
 }

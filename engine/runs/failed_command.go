@@ -52,7 +52,7 @@ func (x *taskRun) mayIgnore(ctx context.Context, err error) bool {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	wasNotStarted := !x.changed && x.past.IsUntouched(x.address)
+	wasNotStarted := !x.changed && x.state.IsUntouched(x.address)
 	return wasNotStarted && errors.Is(err, conn.ErrUnreachable)
 }
 

@@ -7,3 +7,5 @@ func killPoint(string) {}
 
 // tearPoint is one at which it dies in the middle of a write.
 func tearPoint(string, func()) {}
+
+func verifyState(*runner) {}

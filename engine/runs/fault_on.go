@@ -5,11 +5,15 @@ package runs
 import (
 	"fmt"
 	"os"
+	"reflect"
 	"regexp"
 	"strconv"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
 // A build with the tag faultinject counts the points at which a run may die and
@@ -59,4 +63,16 @@ func tearPoint(name string, tear func()) {
 	tear()
 	syscall.Kill(os.Getpid(), syscall.SIGKILL)
 	select {} // the signal is on its way
+}
+
+// verifyState panics unless the state of a process that ends equals its run journal, read anew.
+func verifyState(r *runner) {
+	payloads, err := journal.Read(r.dir)
+	if err != nil || journal.Note(r.dir) != "" { // a line may be on disk although its write has failed
+		return
+	}
+	read, err := history.Replay(payloads)
+	if err != nil || !readState(r, func(live *history.State) bool { return reflect.DeepEqual(live, read) }) {
+		panic(fmt.Sprintf("the state of the run differs from its run journal (error: %v)", err))
+	}
 }

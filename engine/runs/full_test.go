@@ -59,7 +59,7 @@ func TestJournalFullAnywhere(t *testing.T) {
 		b := newBench(t)
 		p := b.program(&engine.Phase{Name: "p", Tasks: []*engine.Task{b.add("one", "one"), b.add("two", "two")}, Rescue: []*engine.Task{b.add("undo", "undone")}})
 		r := newRunner(p, b.env, nil, nil)
-		release, err := r.createRun(t.Context(), RunOptions{StateDir: b.state})
+		release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
 		if err != nil {
 			t.Fatal(err)
 		}

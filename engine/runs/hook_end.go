@@ -26,23 +26,23 @@ const servesWithin = 15 * time.Second
 func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 	r.hooks.mu.Lock()
 	defer r.hooks.mu.Unlock()
-	if len(r.past.Pairs.ListOpen()) == 0 || ctx.Err() != nil || errors.Is(cause, ErrState) || r.lostLease(ctx, cause) {
+	if len(r.state.Pairs.ListOpen()) == 0 || ctx.Err() != nil || errors.Is(cause, ErrState) || r.lostLease(ctx, cause) {
 		return r.checkHooksInterrupted(ctx)
 	}
 	status := string(outcome.StatusOf(cause))
-	if errors.Is(cause, errAborted) || (r.past.End != nil && r.past.End.State == RunAborted) {
+	if errors.Is(cause, errAborted) || (r.state.End != nil && r.state.End.State == RunAborted) {
 		status = string(RunAborted)
 	}
 	if !errors.Is(cause, ErrUnknownEffect) || r.aborting { // else a member that serves may be about to stop
 		r.awaitStarted(ctx)
-		err = r.endServed(ctx, func(l history.HookLine) bool { return r.aborting || r.past.End != nil || r.mayEnd(l) })
+		err = r.endServed(ctx, func(l history.HookLine) bool { return r.aborting || r.state.End != nil || r.mayEnd(l) })
 	}
 	if cause == nil {
 		if err = cmp.Or(err, r.dropRemoved(ctx), r.checkHooksExist()); err != nil {
 			status = string(Failed)
 		}
 	}
-	for _, l := range r.past.Pairs.ListOpen() {
+	for _, l := range r.state.Pairs.ListOpen() {
 		if l.Host == "" && history.FindHook(r.program, l) != nil && ctx.Err() == nil {
 			err = cmp.Or(err, r.endPair(ctx, l, status))
 		}
@@ -55,7 +55,7 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 
 // checkHooksInterrupted returns ErrInterrupted if the run was stopped at once, and after tasks are left.
 func (r *runner) checkHooksInterrupted(ctx context.Context) error {
-	if ctx.Err() != nil && len(r.past.Pairs.ListLeft()) > 0 {
+	if ctx.Err() != nil && len(r.state.Pairs.ListLeft()) > 0 {
 		return ErrInterrupted
 	}
 	return nil
@@ -63,7 +63,7 @@ func (r *runner) checkHooksInterrupted(ctx context.Context) error {
 
 // checkHooksExist fails if an open pair has after tasks, and the inventory no longer has its hook.
 func (r *runner) checkHooksExist() error {
-	for _, l := range r.past.Pairs.ListOpen() {
+	for _, l := range r.state.Pairs.ListOpen() {
 		if l.Owes && !r.skipsHooks && history.FindHook(r.program, l) == nil {
 			return fmt.Errorf("%s is unfinished, and the inventory no longer has it. %s", l.Use(), r.adviseOnLostHook())
 		}
@@ -117,7 +117,7 @@ func (r *runner) reportHooks(cause error, closed bool) []LeftHook {
 	r.hooks.mu.Lock()
 	defer r.hooks.mu.Unlock()
 	var lines []string
-	for _, l := range r.past.Pairs {
+	for _, l := range r.state.Pairs {
 		if l.IsOpen() && l.Owes {
 			lines = append(lines, fmt.Sprintf("The after tasks of %s are not done: %s.", l.Use(), r.whyLeft(l, cause)))
 		}
@@ -130,7 +130,7 @@ func (r *runner) reportHooks(cause error, closed bool) []LeftHook {
 		Detail: strings.Join(lines, "\n") + "\n\n" + history.AdviseOnHooks(r.env.Identity.ID, closed),
 	}
 	r.warn(d)
-	return r.past.Pairs.ListLeft()
+	return r.state.Pairs.ListLeft()
 }
 
 func (r *runner) whyLeft(l history.HookLine, cause error) string {
@@ -177,13 +177,13 @@ func (r *runner) finishClosedRun(ctx context.Context) Outcome {
 	r.resurvey(ctx, engine.SkipSilentIfQuorum)
 	var err error
 	if r.skipsHooks {
-		for _, l := range r.past.Pairs.ListOpen() {
+		for _, l := range r.state.Pairs.ListOpen() {
 			err = cmp.Or(err, r.dropPair(l, "hooks are skipped"))
 		}
 	} else {
 		err = r.endHooks(ctx, nil)
 	}
-	end := *r.past.End
+	end := *r.state.End
 	end.Exposed, end.Outage, end.At = 0, 0, r.env.now()
 	err = cmp.Or(err, r.record(end))
 	o := Outcome{RunID: r.env.Identity.ID, LeftHooks: r.reportHooks(err, true)}

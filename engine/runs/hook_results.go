@@ -48,7 +48,7 @@ func hasStatus(results cty.Value, status Status) bool {
 // warnOfSkipped says that an after task is skipped, if the before task without results may have taken effect.
 func (r *runner) warnOfSkipped(l history.HookLine, after, before *engine.Task) {
 	r.mu.Lock()
-	untouched := r.past.IsUntouched(l.Pair + "/task." + before.Name)
+	untouched := r.state.IsUntouched(l.Pair + "/task." + before.Name)
 	r.mu.Unlock()
 	if untouched {
 		return
@@ -67,7 +67,7 @@ func (r *runner) explainWithheld(l history.HookLine, before []*engine.Task, err 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range before {
-		if done := r.past.Done[l.Pair+"/task."+t.Name]; len(done.Results.Sensitive) > 0 && !r.hooks.progress[l.Pair].done[t.Name] {
+		if done := r.state.Done[l.Pair+"/task."+t.Name]; len(done.Results.Sensitive) > 0 && !r.hooks.progress[l.Pair].done[t.Name] {
 			return fmt.Errorf("%w. The results of task.%s contained a secret, so they were not recorded. If the after tasks need them, do those tasks manually, then run %s",
 				err, t.Name, advice.Inline("resume", r.env.Identity.ID, "--skip-hooks"))
 		}
@@ -83,13 +83,13 @@ func (r *runner) findLostTask(l history.HookLine, p *engine.Program) string {
 	prefix, before, after := l.Pair+"/task.", p.Phases[0].Tasks, p.Phases[1].Tasks
 	needsMissing := func(t *engine.Task) bool {
 		return slices.ContainsFunc(before, func(b *engine.Task) bool {
-			return !b.Looping() && evaluate.TaskRefersTo(t, b.Name) && !r.past.IsDone(prefix+b.Name)
+			return !b.Looping() && evaluate.TaskRefersTo(t, b.Name) && !r.state.IsDone(prefix+b.Name)
 		})
 	}
 	if !r.inventoryChanged || !slices.ContainsFunc(after, needsMissing) {
 		return ""
 	}
-	for _, address := range slices.Sorted(maps.Keys(r.past.Done)) {
+	for _, address := range slices.Sorted(maps.Keys(r.state.Done)) {
 		name, ok := strings.CutPrefix(address, prefix)
 		if ok && !strings.ContainsAny(name, "[/") && !slices.ContainsFunc(slices.Concat(before, after), func(t *engine.Task) bool { return t.Name == name }) {
 			return name

@@ -29,7 +29,7 @@ import (
 
 // hookRuns is what one process knows about its hooks.
 type hookRuns struct {
-	mu       sync.Mutex // one hook runs at a time. It also guards past.pairs, and is taken before runner.mu.
+	mu       sync.Mutex // one hook runs at a time. It is held while a pair is recorded, and is taken before runner.mu.
 	progress map[string]*pairProgress
 	held     map[string]int // by host: how many running tasks are going to interrupt its member
 	rounds   roundGroups
@@ -176,12 +176,12 @@ func (x *taskRun) blockedBy(ctx context.Context, err error) error {
 
 // beginPair runs what is missing of a hook's before tasks. The caller holds hooks.mu.
 func (x *taskRun) beginPair(ctx context.Context, h *engine.Hook, host string) error {
-	l := x.past.Pairs.FindOrNew(h.Name, host, x.address)
+	l := x.state.Pairs.FindOrNew(h.Name, host, x.address)
 	if l.State == history.PairEnding { // its after tasks may have undone the others
 		if err := x.dropPair(l, "the hook starts again"); err != nil {
 			return err
 		}
-		l = x.past.Pairs.FindOrNew(h.Name, host, x.address)
+		l = x.state.Pairs.FindOrNew(h.Name, host, x.address)
 	}
 	done := x.hooks.progressOf(l, x.env.Identity)
 	if l.State == history.PairReady || done.err != nil {
@@ -224,11 +224,7 @@ func hookError(l history.HookLine, err error) error {
 
 func (r *runner) recordPair(l history.HookLine, state history.PairState) error {
 	l.State, l.At = state, r.env.now()
-	if err := r.record(l); err != nil {
-		return err
-	}
-	r.past.Pairs.Add(l)
-	return nil
+	return r.record(l)
 }
 
 func (r *runner) dropPair(l history.HookLine, why string) error {
@@ -252,7 +248,7 @@ func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l history.
 		}
 		switch {
 		case progress.done[t.Name]:
-		case r.past.IsDone(walk.prefix + "task." + t.Name):
+		case r.isDone(walk.prefix + "task." + t.Name):
 			err = walk.restoreResults(ctx, t, progress.scope)
 		case missing != nil:
 			r.warnOfSkipped(l, t, missing)
@@ -321,7 +317,8 @@ func (x *taskRun) endHooksOfServing(ctx context.Context) {
 func (r *runner) mayEnd(l history.HookLine) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, begun := range r.past.Open {
+	for _, address := range r.state.ListLeftOpen() {
+		begun := r.state.Open[address]
 		if begun.Verdict.Interrupts == l.Host || (begun.Verdict.Stops && begun.Host == l.Host) {
 			return false
 		}
@@ -338,7 +335,7 @@ func (r *runner) isKeptStopped(host string) bool {
 
 // listMemberPairs returns the open pairs of members that this process could end.
 func (r *runner) listMemberPairs(wanted func(history.HookLine) bool) []history.HookLine {
-	return slices.DeleteFunc(r.past.Pairs.ListOpen(), func(l history.HookLine) bool {
+	return slices.DeleteFunc(r.state.Pairs.ListOpen(), func(l history.HookLine) bool {
 		return l.Host == "" || history.FindHook(r.program, l) == nil || !wanted(l)
 	})
 }

@@ -11,7 +11,7 @@ import (
 // had one a moment ago, or the operator has stopped the run at once.
 func (r *runner) isLeftDown(ctx context.Context) bool {
 	last := r.exposure.Last
-	hasCluster := r.exposure.Seen || r.past.Began != "" || r.past.Replaced
+	hasCluster := r.exposure.Seen || r.state.Began != "" || r.state.Replaced
 	if !hasCluster || (last.Known && !last.LacksQuorum()) {
 		return false
 	}

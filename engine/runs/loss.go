@@ -18,7 +18,7 @@ func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
 	r.confirming.Lock()
 	defer r.confirming.Unlock()
 	r.mu.Lock()
-	mustConfirm := r.past.MustConfirm(loss)
+	mustConfirm := r.state.MustConfirm(loss)
 	r.mu.Unlock()
 	if !mustConfirm {
 		return nil
@@ -41,18 +41,14 @@ type declinedLoss struct {
 }
 
 func (r *runner) askAboutLoss(ctx context.Context, loss engine.Loss) error {
-	key := history.LossKey(loss)
 	q := Question{Address: "the loss of " + loss.What, Text: r.scrub.String("The cluster loses " + loss.What + ". " + loss.Detail), Typed: loss.Typed}
-	answer, err := r.askOperator(ctx, key, q)
+	answer, err := r.askOperator(ctx, history.LossKey(loss), q)
 	if err != nil {
 		return err
 	}
 	if !answer.Yes {
 		return fmt.Errorf("%w: %s did not type %q", ErrInterrupted, answer.By, loss.Typed)
 	}
-	r.mu.Lock()
-	r.past.Answers[key] = answer
-	r.mu.Unlock()
 	return r.recordOverride(fmt.Sprintf("%s: %q was typed", q.Address, loss.Typed))
 }
 

@@ -29,7 +29,6 @@ var errGone = errors.New("the change of an earlier task is no longer in place")
 type phaseEffects struct {
 	checked map[string]bool                   // hosts
 	gone    []string                          // addresses
-	ended   map[string]history.DoneLine       // by this process, by address
 	told    map[string]bool                   // tasks whose end was reported
 	loops   map[*engine.Task][]evaluate.Round // of tasks before and at the present one, since all hosts need them
 }
@@ -37,9 +36,8 @@ type phaseEffects struct {
 // checkEffects checks, once in this walk, the effects of the phase on the task's host.
 // errGone means that some tasks have to be run again first.
 func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
-	isResumed := x.past.ProcessCount > 0
 	isInOrder := x.place == engine.InPhase && !x.inHook() && !x.runsAgain
-	if !isResumed || !isInOrder || x.host == "" {
+	if !x.state.IsResumed() || !isInOrder || x.host == "" {
 		return nil
 	}
 	x.mu.Lock()
@@ -148,14 +146,11 @@ func (x *taskRun) earlierRound(t *engine.Task, r evaluate.Round) (y *taskRun, ke
 	return y, key, true
 }
 
-// lastDone returns how a task ended, in this process or according to the journal.
+// lastDone returns how a task has ended.
 func (x *taskRun) lastDone(address string) (history.DoneLine, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if l, ok := x.effects.ended[address]; ok {
-		return l, true
-	}
-	l, ok := x.past.Done[address]
+	l, ok := x.state.Done[address]
 	return l, ok
 }
 
@@ -172,28 +167,17 @@ func (x *taskRun) firstReport() bool {
 }
 
 func newPhaseEffects() phaseEffects {
-	return phaseEffects{checked: map[string]bool{}, ended: map[string]history.DoneLine{}, told: map[string]bool{}, loops: map[*engine.Task][]evaluate.Round{}}
-}
-
-// addEnded remembers how a task ended, for a walk that goes back.
-func (s *phaseEffects) addEnded(l history.DoneLine) {
-	s.ended[l.Task] = l
-	s.told[l.Task] = true
+	return phaseEffects{checked: map[string]bool{}, told: map[string]bool{}, loops: map[*engine.Task][]evaluate.Round{}}
 }
 
 // rewind records the lost effects, and returns the index of the first task of the phase
 // that has to be run again. No round runs meanwhile.
 func (p *runPhase) rewind() (int, error) {
-	for _, l := range p.effects.ended {
-		p.past.AddDone(l)
-	}
 	line := history.GoneLine{T: "gone", Tasks: p.effects.gone, At: p.env.now()}
 	if err := p.record(line); err != nil {
 		return 0, err
 	}
-	p.past.MarkLost(line)
 	p.effects.gone = nil
-	clear(p.effects.ended)
 	clear(p.effects.loops)
 	return slices.IndexFunc(p.ph.Tasks, func(t *engine.Task) bool {
 		return slices.ContainsFunc(line.Tasks, func(a string) bool { return evaluate.BelongsTo(a, []string{p.prefix + "task." + t.Name}) })

@@ -26,7 +26,7 @@ import (
 
 // rest returns what is left of the task's program. Its methods need runner.mu.
 func (x *taskRun) rest() history.Rest {
-	return history.Rest{Past: x.past, Program: x.runWalk.program, Prefix: x.prefix, Scope: x.scope}
+	return history.Rest{Past: x.state, Program: x.runWalk.program, Prefix: x.prefix, Scope: x.scope}
 }
 
 func (x *taskRun) findUsers(results ...string) history.Users {
@@ -242,8 +242,8 @@ func (x *taskRun) hasWrittenOutdated() bool {
 func (p *runPhase) restoreResults(ctx context.Context, t *engine.Task, s *engine.Scope) error {
 	address := p.prefix + "task." + t.Name
 	p.mu.Lock()
-	err := p.past.RestoreResults(p.prefix, t, s)
-	keys := p.past.Loops[address]
+	err := p.state.RestoreResults(p.prefix, t, s)
+	keys := p.state.Loops[address]
 	p.mu.Unlock()
 	restored := s.Tasks[t.Name]
 	if err != nil || restored.IsWhollyKnown() {

@@ -44,7 +44,7 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 		return nil, outcome.Errorf(ErrState, "run %s: %w", r.Identity.ID, err)
 	}
 	left := newRunner(p, env, nil, nil)
-	if left.past, err = history.ReadLines(payloads); err != nil {
+	if left.state, err = history.Replay(payloads); err != nil {
 		return nil, err
 	}
 	var notes []Note
@@ -60,15 +60,15 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	if err := left.checkAssumedDone(); err != nil {
 		return nil, err
 	}
-	isOpen := left.past.End == nil
-	if isOpen && !closes && left.past.WayBack.State == history.WayBackDone {
+	isOpen := left.state.End == nil
+	if isOpen && !closes && left.state.WayBack.State == history.WayBackDone {
 		return nil, refuseAfterWayBack(r.Identity.ID)
 	}
 	env.Identity = r.Identity
-	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.past, closes)
+	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.state, left.takenOverBy, closes)
 	if err == nil && env.Approved != nil && !closes {
 		left.scrub.AddPlan(plan)
-		err = planner.RefuseUnapprovedRest(env.Approved, plan, left.past, left.format)
+		err = planner.RefuseUnapprovedRest(env.Approved, plan, left.state, left.format)
 	}
 	return plan, err
 }

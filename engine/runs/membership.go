@@ -54,42 +54,37 @@ func driftFindings(err error) engine.Diagnostics {
 // already, or an open task may have changed them.
 func (r *runner) expectMembers() error {
 	c := &r.world.Cluster
-	if r.past.Members != nil || r.past.Replaced || len(r.past.Open) > 0 || r.past.IsAnotherCluster(c) {
+	if r.state.Members != nil || r.state.Replaced || len(r.state.Open) > 0 || r.state.IsAnotherCluster(c) {
 		return nil
 	}
 	l, ok := history.SeenMembers(c)
 	switch {
-	case !ok && (!c.Known || c.ID == "" || r.past.Began != ""):
+	case !ok && (!c.Known || c.ID == "" || r.state.Began != ""):
 		return nil
 	case !ok:
-		r.past.Began = c.ID
 		return r.record(history.FoundLine{T: "found", Cluster: c.ID, At: r.env.now()})
 	}
-	r.past.SetFoundMembers(l)
-	r.past.SetExpectedMembers(&l)
 	return r.record(history.ClusterLine{T: "cluster", MembersLine: l, At: r.env.now()})
 }
 
 // membersAfter returns the members that are expected after the task; nil if it does not
-// change them. From now on the run expects them.
-func (r *runner) membersAfter(task string, advance func(*world.World)) *history.MembersLine {
+// change them. The caller holds mu until it has recorded them.
+func (r *runner) membersAfter(advance func(*world.World)) *history.MembersLine {
 	if advance == nil {
 		return nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	var before history.MembersLine
 	w := &world.World{Hosts: map[string]*world.Host{}}
-	if r.past.Members != nil {
-		before = *r.past.Members
+	if r.state.Members != nil {
+		before = *r.state.Members
 		w.Cluster = before.Model()
 	}
 	advance(w)
 	after := history.MembersLine{}
 	switch {
-	case w.Cluster.Replaced && !r.past.Replaced:
+	case w.Cluster.Replaced && !r.state.Replaced:
 		after.Replaced, after.Elsewhere = true, w.Cluster.Elsewhere
-	case w.Cluster.Replaced || r.past.Members == nil:
+	case w.Cluster.Replaced || r.state.Members == nil:
 		return nil
 	case w.Cluster.Known:
 		after = history.ListedMembers(&w.Cluster)
@@ -97,7 +92,6 @@ func (r *runner) membersAfter(task string, advance func(*world.World)) *history.
 	if after.Equal(before) {
 		return nil
 	}
-	r.past.NoteMembersChange(task, &after)
 	return &after
 }
 
@@ -105,7 +99,7 @@ func (r *runner) membersAfter(task string, advance func(*world.World)) *history.
 // in each process, before the process does anything new. Open tasks are settled first:
 // their effect is no drift.
 func (r *runner) sameMembers(ctx context.Context) error {
-	if r.past.ProcessCount == 0 || r.past.Head.Apart {
+	if !r.state.IsResumed() || r.state.Head.Apart {
 		return nil // this process began the run, or the run does not depend on the members
 	}
 	r.compared.Do(func() { r.drift = r.compareMembers(ctx) })
@@ -117,7 +111,7 @@ func (r *runner) sameMembers(ctx context.Context) error {
 // no drift.
 func (x *taskRun) membersAsLeft(ctx context.Context) error {
 	x.mu.Lock()
-	waits := x.place != engine.InPhase && len(x.past.Open) > 0
+	waits := x.place != engine.InPhase && len(x.state.ListLeftOpen()) > 0
 	x.mu.Unlock()
 	if waits || x.inHook() {
 		return nil
@@ -130,8 +124,8 @@ func (r *runner) compareMembers(ctx context.Context) error {
 		r.resurvey(ctx, engine.SkipSilentIfQuorum) // open tasks have been settled since the last survey
 	}
 	r.mu.Lock()
-	c, expected := r.world.Clone().Cluster, r.past.Members
-	want, another := history.MembersLine{Cluster: r.past.Began}, r.past.IsAnotherCluster(&c)
+	c, expected := r.world.Clone().Cluster, r.state.Members
+	want, another := history.MembersLine{Cluster: r.state.Began}, r.state.IsAnotherCluster(&c)
 	r.mu.Unlock()
 	if expected == nil && !another {
 		return nil // the run could not see its members
@@ -179,7 +173,6 @@ func (r *runner) compareMembers(ctx context.Context) error {
 	if err := r.recordOverride("changes of the members: " + strings.Join(history.DescribeChangedMembers(want, live), ", ")); err != nil {
 		return err
 	}
-	r.past.SetExpectedMembers(&live)
 	return r.record(history.ClusterLine{T: "cluster", MembersLine: live, At: r.env.now()})
 }
 
@@ -197,20 +190,20 @@ func (r *runner) reportDrift(e *driftError) error {
 func (r *runner) joinedEndpoints() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past.JoinedEndpoints(r.program)
+	return r.state.JoinedEndpoints(r.program)
 }
 
 // listMovedVoters returns the hosts of the voters, if the run has added one on another host than the
 // inventory's members. Otherwise a member that is missing is still wanted where the inventory lists it.
 func (r *runner) listMovedVoters(c *world.Cluster) (hosts []string) {
-	if _, agreed := history.SeenMembers(c); !agreed || r.past.IsAnotherCluster(c) {
+	if _, agreed := history.SeenMembers(c); !agreed || r.state.IsAnotherCluster(c) {
 		return nil
 	}
 	moved := false
 	for _, m := range c.Members {
 		if m.Host != "" && !m.Learner {
 			hosts = append(hosts, m.Host)
-			isOwnOnNewHost := r.past.Own[m.ID] != "" && !slices.Contains(r.program.Cluster.Members, m.Host)
+			isOwnOnNewHost := r.state.Own[m.ID] != "" && !slices.Contains(r.program.Cluster.Members, m.Host)
 			moved = moved || isOwnOnNewHost
 		}
 	}

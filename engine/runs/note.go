@@ -67,7 +67,7 @@ func (r *runner) listNotes() []Note {
 // keepsNote reports whether this process writes the run's note. The hooks of a run that has ended or was taken over
 // leave the note as it is. The caller holds r.notes.mu.
 func (r *runner) keepsNote() bool {
-	return r.notes.book != nil && r.past.End == nil && r.past.TakenOverBy == nil
+	return r.notes.book != nil && r.state.End == nil && r.takenOverBy == nil
 }
 
 // leaveNote tells the hosts, before a change, that the run is unfinished and which runs it takes over. Only news
@@ -108,7 +108,7 @@ func (r *runner) endNote(ctx context.Context, end string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	_, isKnown := findNote(n.book.List(), r.env.Identity.ID)
-	mayBeOnAbsentHost := len(r.past.Args) > 0 // an earlier process has begun a change
+	mayBeOnAbsentHost := readState(r, (*history.State).WasAnySent)
 	hasNote := n.own != nil || isKnown || mayBeOnAbsentHost
 	if !r.keepsNote() || !hasNote {
 		return
@@ -122,7 +122,7 @@ func (r *runner) endNote(ctx context.Context, end string) {
 func (r *runner) endNoteAfterFailure(ctx context.Context) {
 	switch {
 	case lease.Lost(r.env.Lease) != nil:
-	case r.past.WayBack.State == history.WayBackDone:
+	case r.state.WayBack.State == history.WayBackDone:
 		r.endNote(ctx, lease.RolledBack)
 	case r.leavesNoChange():
 		r.endNote(ctx, lease.Undone)
@@ -136,22 +136,14 @@ func (r *runner) leavesNoChange() bool {
 	if !hasNote {
 		return false
 	}
-	payloads, err := r.readJournal()
-	if err != nil {
-		return false
-	}
-	all, err := history.ReadLines(payloads)
-	if err != nil {
-		return false
-	}
-	hasChanged, mayRemain := all.SumUpChanges(func(name string) bool {
-		return slices.ContainsFunc(r.env.Types, func(t *engine.Type) bool { return t.Name == name && t.Independent })
-	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	hasChanged, mayRemain := r.state.SumUpChanges(func(name string) bool {
+		return slices.ContainsFunc(r.env.Types, func(t *engine.Type) bool { return t.Name == name && t.Independent })
+	})
 	b := r.world.Cluster.Budget()
 	isAsBefore := b.Voters == len(own.Voters) && b.Healthy == b.Voters && b.Learners == 0
-	isRescueComplete := len(r.owing)+len(r.skipped)+len(r.spared) == 0 && !all.IsRescuing()
+	isRescueComplete := len(r.owing)+len(r.skipped)+len(r.spared) == 0 && !r.state.IsRescuing()
 	return !hasChanged || (!mayRemain && isRescueComplete && isAsBefore)
 }
 
@@ -174,7 +166,7 @@ func (r *runner) describeRun() Note {
 	}
 	n.Machine, _ = os.Hostname() // without it the other fields are enough
 	n.User = r.by
-	n.Process = r.past.ProcessCount + 1
+	n.Process = r.state.ProcessCount
 	n.End, n.TakenOverBy = "", nil
 	return n
 }
@@ -187,8 +179,8 @@ func (r *runner) describeJob() Note {
 	p := r.program
 	n := Note{
 		RunID: r.env.Identity.ID, Playbook: p.Name, Started: r.began.UTC(), Job: digestJob(p), HostVars: map[string][]string{},
-		ClusterID: cmp.Or(r.past.Began, r.world.Cluster.ID), HasHooks: len(p.Hooks) > 0, Intent: r.notes.intent,
-		HasSiteSteps: len(p.Changes) > 0 || strings.HasSuffix(r.past.Head.Invocation.Playbook, ".hcl"),
+		ClusterID: cmp.Or(r.state.Began, r.world.Cluster.ID), HasHooks: len(p.Hooks) > 0, Intent: r.notes.intent,
+		HasSiteSteps: len(p.Changes) > 0 || strings.HasSuffix(r.state.Head.Invocation.Playbook, ".hcl"),
 	}
 	for _, in := range p.Inputs {
 		if in.Sensitive || in.Value.ContainsMarked() {
@@ -212,7 +204,7 @@ func (r *runner) describeJob() Note {
 		isVoter := slices.ContainsFunc(r.world.Cluster.Members, func(m world.Member) bool {
 			return !m.Learner && world.SharesAddress(m.PeerURLs, h.Member.PeerURLs)
 		})
-		if isVoter && len(r.past.Args) == 0 { // else an earlier process may have changed the voters
+		if isVoter && !r.state.WasAnySent() { // else an earlier process may have changed the voters
 			n.Voters = append(n.Voters, h.Name)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/event"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -93,7 +92,7 @@ func (r *runner) preferLostLease(err error) error {
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
 	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.undone, Owing: r.owing, IsDown: r.isDown}
-	f.Earlier = lists.Filter(r.past.ListChanges(), func(address string) bool { return r.past.Done[address].Place == engine.InPhase })
+	f.Earlier = r.state.ListEarlierChanges()
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
 		if te.task != nil {

@@ -34,7 +34,7 @@ var errAnotherRun = errors.New("the member was not added by this run")
 // be decided.
 func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) error {
 	x.mu.Lock()
-	tells, began := x.past.KnowsOwnMembers(), x.past.Began != "" && !x.past.Replaced
+	tells, began := x.state.KnowsOwnMembers(), x.state.Began != "" && !x.state.Replaced
 	old := time.Since(x.seen) > maxage.MemberOnHost || x.suspensions.countNow() != x.seenWake
 	x.mu.Unlock()
 	if !began || x.inHook() || (x.place == engine.InPhase && x.mustCheckData()) {
@@ -45,11 +45,11 @@ func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) err
 	}
 	x.mu.Lock()
 	c := x.world.Clone().Cluster
-	m := x.past.ForeignMemberOn(&c, x.host)
+	m := x.state.ForeignMemberOn(&c, x.host)
 	if m == nil {
-		m = x.past.ForeignMemberNamed(&c, evaluate.MemberIDArguments(x.t, x.plain))
+		m = x.state.ForeignMemberNamed(&c, evaluate.MemberIDArguments(x.t, x.plain))
 	}
-	kept := x.past.KeptVoter(&c, x.host, evaluate.MemberIDArguments(x.t, x.plain))
+	kept := x.state.KeptVoter(&c, x.host, evaluate.MemberIDArguments(x.t, x.plain))
 	x.mu.Unlock()
 	if kept != nil && x.aborting && x.place == engine.InRescue {
 		return x.spare(history.DescribeKept(kept))
@@ -73,7 +73,7 @@ func (x *taskRun) refuseForeignData(ctx context.Context, look engine.Look) error
 		data, err = x.env.Data(ctx, look)
 	}
 	x.mu.Lock()
-	_, own := x.past.Own[data.Member]
+	_, own := x.state.Own[data.Member]
 	x.mu.Unlock()
 	switch {
 	case err != nil:
@@ -91,7 +91,7 @@ func (x *taskRun) refuseForeignData(ctx context.Context, look engine.Look) error
 func (x *taskRun) mustCheckData() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.past.ProcessCount == 0 && x.opaque
+	return !x.state.IsResumed() && x.opaque
 }
 
 // skipForeignMember returns the error of a change that concerns somebody else's member.

@@ -129,7 +129,7 @@ func TestWokenUp(t *testing.T) {
 		return engine.Definite(errors.New("it slept"))
 	}
 	r := newRunner(p, b.env, nil, nil)
-	release, err := r.createRun(t.Context(), RunOptions{StateDir: b.state})
+	release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
 	defer release()
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ func (x *taskRun) runCatching(ctx context.Context) (v cty.Value, err error) {
 // crash: no cleanup runs, and a resume asks the live system.
 func (x *taskRun) failByPanic(d engine.Diagnostic) error {
 	x.mu.Lock()
-	isOpen := !x.past.IsUntouched(x.address) && !x.past.IsDone(x.address)
+	isOpen := !x.state.IsUntouched(x.address) && !x.state.IsDone(x.address)
 	x.mu.Unlock()
 	if !isOpen {
 		return engine.Diagnostics{d}

@@ -16,7 +16,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
-	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -97,8 +96,7 @@ func (r *runner) reportParked() {
 // listChangedHosts returns the hosts on which the run has begun to start or stop something.
 func (r *runner) listChangedHosts() []string {
 	hosts := map[string]bool{}
-	payloads, _ := journal.Read(Folder(r.env.StateDir, r.env.Identity.ID)) // it has just been written
-	for _, p := range payloads {
+	for _, p := range readState(r, (*history.State).Lines) {
 		var l history.IntentLine
 		if history.KindOf(p) != "intent" || json.Unmarshal(p, &l) != nil || l.Host == "" || l.Host == evaluate.Localhost {
 			continue

@@ -49,17 +49,13 @@ func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
 	if e := x.planned[x.address]; e != nil {
 		return e, nil
 	}
-	payloads, err := x.readJournal()
-	if err != nil {
-		return nil, err
-	}
-	past, err := history.ReadLines(payloads)
+	copied, err := history.Replay(readState(x.runner, (*history.State).Lines)) // the plan adds lines of its own
 	if err != nil {
 		return nil, err
 	}
 	quiet := x.env
 	quiet.Looking = nil
-	rest, err := planner.MakeRest(ctx, x.runner.program, quiet.forPlan(), past, false)
+	rest, err := planner.MakeRest(ctx, x.runner.program, quiet.forPlan(), copied, nil, false)
 	if err != nil {
 		return nil, err
 	}

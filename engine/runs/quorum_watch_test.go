@@ -161,7 +161,7 @@ func TestWatchNamesLostMembers(t *testing.T) {
 	p := b.program(&engine.Phase{})
 	p.Cluster.Endpoints, p.Cluster.Unit = []string{"http://127.0.0.1:2379"}, "etcd.service"
 	r := newRunner(p, b.env, nil, nil)
-	release, err := r.createRun(t.Context(), RunOptions{StateDir: b.state})
+	release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
 	defer release()
 	if err != nil {
 		t.Fatal(err)
@@ -214,7 +214,7 @@ func TestExposureOfASecondFailure(t *testing.T) {
 	p := b.program(&engine.Phase{})
 	p.Cluster.Endpoints = []string{"http://127.0.0.1:2379"}
 	r := newRunner(p, b.env, nil, nil)
-	release, err := r.createRun(t.Context(), RunOptions{StateDir: b.state})
+	release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
 	defer release()
 	if err != nil {
 		t.Fatal(err)

@@ -60,8 +60,9 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 	if v, err = history.ConvertDone(x.t, l, v); err != nil {
 		return cty.NilVal, false, err
 	}
-	isOutdated := x.t.Type.Effect == engine.Read && x.past.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting)
-	if isOutdated && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
+	if readState(x.runner, func(s *history.State) bool {
+		return x.t.Type.Effect == engine.Read && s.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting) && s.IsStillNeeded(x.runWalk.program, x.prefix, x.t)
+	}) {
 		return cty.NilVal, true, nil
 	}
 	v, err = x.recoverResults(ctx, l, v)
@@ -86,7 +87,9 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 // is already made, unless checkEffects makes it again with its new arguments. An abort only
 // needs the results, and has to be possible whatever was edited.
 func (x *taskRun) checkArguments() error {
-	l, ok := x.past.Args[x.address]
+	x.mu.Lock()
+	l, ok := x.state.Args[x.address]
+	x.mu.Unlock()
 	wasEdited := x.changesAccepted || x.inventoryChanged
 	isComparable := ok && len(l.Sensitive) == 0
 	if !wasEdited || !isComparable || x.aborting || x.inHook() {
@@ -123,12 +126,14 @@ func (x *taskRun) checkArguments() error {
 // arguments before the run does anything new on its host: see the comment in
 // lost_effects.go.
 func (x *taskRun) isMadeAgain() bool {
-	if x.place != engine.InPhase || x.past.Phases[x.key].State != history.PhaseBegun || !x.t.Type.Lasting() || x.past.Done[x.address].Host == "" {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.place != engine.InPhase || x.state.Phases[x.key].State != history.PhaseBegun || !x.t.Type.Lasting() || x.state.Done[x.address].Host == "" {
 		return false
 	}
 	after := x.ph.Tasks[slices.Index(x.ph.Tasks, x.t)+1:]
 	return !slices.ContainsFunc(after, func(t *engine.Task) bool {
-		return !t.Type.Lasting() && t.Type.Effect != engine.Read && x.past.HasBegun(x.prefix+"task."+t.Name)
+		return !t.Type.Lasting() && t.Type.Effect != engine.Read && x.state.HasBegun(x.prefix+"task."+t.Name)
 	})
 }
 
@@ -225,7 +230,7 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.In
 		}
 		return cty.NilVal, false, errConflict
 	case engine.Done:
-		x.clearOpen()
+		x.isSettled = true
 		x.how, x.changed = Reconciled, true
 		plain, _ := results.UnmarkDeep()
 		if err := x.t.Type.Verify(ctx, look, args, plain); err != nil {
@@ -237,18 +242,14 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.In
 	if found == engine.Partial {
 		effect = history.EffectPartial
 	}
-	if err := x.recordFailure(effect, errors.New("interrupted"), nil); err != nil {
-		return cty.NilVal, false, err
-	}
-	x.clearOpen()
-	return cty.NilVal, false, nil
+	return cty.NilVal, false, x.recordFailure(effect, errors.New("interrupted"), nil)
 }
 
 // HasBegun reports whether an earlier process began the task or one of a playbook that it calls.
 func (r *runner) hasBegun(address string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past.HasBegun(address)
+	return r.state.HasBegun(address)
 }
 
 // openIntent returns the intent of a task that an earlier process began and that is not
@@ -256,15 +257,8 @@ func (r *runner) hasBegun(address string) bool {
 func (x *taskRun) openIntent() (history.IntentLine, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	l, ok := x.past.Open[x.address]
-	return l, ok && (!x.inHook() || x.forbidsRepetition(l))
-}
-
-// clearOpen notes that the task is settled.
-func (x *taskRun) clearOpen() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	delete(x.past.Open, x.address)
+	l, ok := x.state.LeftOpen(x.address)
+	return l, ok && !x.isSettled && (!x.inHook() || x.forbidsRepetition(l))
 }
 
 // intendedArguments returns the arguments of the intent. They must be equal to those of the

@@ -25,10 +25,10 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 	if o != nil {
 		return *o
 	}
-	if m.past.End != nil {
+	if m.state.End != nil {
 		return m.finishClosedRun(ctx)
 	}
-	m.past.Head.Losses = append(m.past.Head.Losses, opts.Losses...)
+	m.losses = slices.Concat(m.state.Head.Losses, opts.Losses)
 	return m.run(ctx)
 }
 
@@ -57,13 +57,13 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 		lock.Release()
 	}
 	m.journal, j.Mirror = j, env.Fleet.Mirror
-	if m.past, err = history.ReadLines(payloads); err != nil {
+	if m.state, err = history.Replay(payloads); err != nil {
 		return nil, release, over(err)
 	}
-	if m.past.Head.ID == "" {
+	if m.state.Head.ID == "" {
 		return nil, release, over(outcome.Errorf(ErrInput, "the process of run %s died before it changed anything; run the playbook again", r.Identity.ID))
 	}
-	if end := m.past.End; end != nil && (operation != "resume" || len(m.past.Pairs.ListLeft()) == 0) {
+	if end := m.state.End; end != nil && (operation != "resume" || len(m.state.Pairs.ListLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
 	if err := m.checkNotes(ctx, r, operation == "abort"); err != nil {
@@ -122,10 +122,10 @@ func (r *runner) acceptChanges(accept bool) error {
 // findChanges returns the names of what has changed since the run was begun. It returns an
 // error for changes that are not accepted.
 func (r *runner) findChanges(accept bool) ([]string, error) {
-	h, p := r.past.Head, r.program
+	h, p := r.state.Head, r.program
 	var other []string
 	r.inventoryChanged = h.Inventory != p.Inventory
-	if r.past.End != nil || r.past.TakenOverBy != nil {
+	if r.state.End != nil || r.takenOverBy != nil {
 		return nil, nil // only hooks are left
 	}
 	if h.Cluster != p.Cluster.Name {
@@ -167,7 +167,7 @@ func joinWithHave(names []string) string {
 
 func (r *runner) changedInputs() ([]string, error) {
 	before := map[string]history.InputLine{}
-	for _, l := range r.past.Head.Inputs {
+	for _, l := range r.state.Head.Inputs {
 		before[l.Name] = l
 	}
 	var other []string
@@ -179,11 +179,11 @@ func (r *runner) changedInputs() ([]string, error) {
 		}
 		wasDeclared := ok
 		if ok && l.Sensitive {
-			seal, err := history.SealValue(r.past.Head.Key, in.Value)
+			seal, err := history.SealValue(r.state.Head.Key, in.Value)
 			if err != nil {
 				return nil, err
 			}
-			ok = r.past.Head.Mirrored || hmac.Equal(seal, l.HMAC)
+			ok = r.state.Head.Mirrored || hmac.Equal(seal, l.HMAC)
 		} else if ok {
 			v, err := l.Value.Decode()
 			if err != nil {
@@ -212,20 +212,22 @@ func (r *runner) changedInputs() ([]string, error) {
 // those of the program p: up to the last of them, both must have the same tasks in the same
 // order. prefix is that of the program's addresses.
 func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	at, aside := map[string]int{}, map[string]bool{}
 	known := map[string]bool{} // the tasks that the run has passed
 	var names []string
 	for i, ph := range p.Phases {
-		recorded := r.past.Phases[history.PhaseKey(prefix, i)]
+		recorded := r.state.Phases[history.PhaseKey(prefix, i)]
 		staysSkipped := recorded.State == history.PhaseSkipped && recorded.Name == ph.Name && ph.When != nil
 		for _, t := range ph.Tasks {
 			name := prefix + "task." + t.Name
-			hadNoRounds := r.past.HadNoRounds(name) && t.Looping()
+			hadNoRounds := r.state.HadNoRounds(name) && t.Looping()
 			beginsAgain := slices.Contains(recorded.Tasks, name)
 			known[name] = staysSkipped || hadNoRounds || beginsAgain
 			at[name] = len(names)
 			names = append(names, name)
-			if l, ok := r.past.Done[name]; ok && l.Type != t.Type.Name {
+			if l, ok := r.state.Done[name]; ok && l.Type != t.Type.Name {
 				return outcome.Errorf(ErrDrift, "%s is finished, and its type was %s", name, l.Type)
 			}
 		}
@@ -254,19 +256,19 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 		known[base], last, latest = true, max(last, i), i
 		return nil
 	}
-	for _, address := range r.past.Order {
-		if err := check(address, r.past.Done[address].Place); err != nil {
+	for _, address := range r.state.Order {
+		if err := check(address, r.state.Done[address].Place); err != nil {
 			return err
 		}
 	}
-	for _, address := range slices.Sorted(maps.Keys(r.past.Open)) {
+	for _, address := range slices.Sorted(maps.Keys(r.state.Open)) {
 		latest = -1
-		if err := check(address, r.past.Open[address].Place); err != nil {
+		if err := check(address, r.state.Open[address].Place); err != nil {
 			return err
 		}
 	}
 	for i := 0; i <= last; i++ {
-		if !known[names[i]] && !r.past.IsLost(names[i]) {
+		if !known[names[i]] && !r.state.IsLost(names[i]) {
 			return outcome.Errorf(ErrDrift, "%s is new, and comes before a task that was already started", names[i])
 		}
 	}

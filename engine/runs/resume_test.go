@@ -361,7 +361,7 @@ func TestJournalThatCannotBeWritten(t *testing.T) {
 	two := task(ty, "two", map[string]engine.Expr{"key": str("two"), "value": str("v")})
 	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one"), two}, Rescue: []*engine.Task{b.add("undo", "undone")}})
 	r := newRunner(p, b.env, nil, nil)
-	release, err := r.createRun(t.Context(), RunOptions{StateDir: b.state})
+	release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func (r *runner) recordTimeouts(inv Invocation) error {
 	changed := lists.Filter(inv.Vars, func(assignment string) bool {
 		name, _, _ := strings.Cut(assignment, "=")
 		isTimeout := slices.ContainsFunc(r.program.Inputs, func(in engine.Input) bool { return in.Name == name && isGivenTimeout(in) })
-		return isTimeout && !slices.Contains(r.past.Head.Invocation.Vars, assignment)
+		return isTimeout && !slices.Contains(r.state.Head.Invocation.Vars, assignment)
 	})
 	if len(changed) == 0 {
 		return nil

@@ -34,10 +34,8 @@ import (
 func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOptions) Outcome {
 	r := newRunner(p, env, opts.Stop, opts.Scrub)
 	r.acceptDrift = opts.AcceptDrift
-	r.past.Head.ConfirmsLosses = true
 	if plan != nil {
-		r.past.Head.Losses = plan.Losses
-		r.past.Head.RemovesAsFailed = listRemovedAsFailed(plan)
+		r.losses = plan.Losses
 		r.silentHosts = listSilentHosts(plan)
 		r.notes.intent = describeIntent(p.Cluster, plan.Entries)
 		r.planned = map[string]*Entry{}
@@ -45,7 +43,7 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 			r.planned[plan.Entries[i].Address] = &plan.Entries[i]
 		}
 	}
-	release, err := r.createRun(ctx, opts)
+	release, err := r.createRun(ctx, plan, opts)
 	defer release()
 	if err != nil {
 		return r.notBegun(err)
@@ -55,7 +53,7 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 
 // createRun creates the run's folder and the first lines of its journal. The caller always
 // has to call release.
-func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func(), err error) {
+func (r *runner) createRun(ctx context.Context, plan *Plan, opts RunOptions) (release func(), err error) {
 	p, id := r.program, r.env.Identity
 	lock, err := r.lockCluster(ctx, opts.StateDir, "run")
 	if err != nil {
@@ -97,11 +95,11 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return release, err
 	}
 	head.PlanHash, head.Approvals = opts.PlanHash, opts.Approvals
-	head.ConfirmsLosses, head.Losses = true, r.past.Head.Losses
-	head.RemovesAsFailed = r.past.Head.RemovesAsFailed
+	head.ConfirmsLosses, head.Losses = true, r.losses
+	if plan != nil {
+		head.RemovesAsFailed = listRemovedAsFailed(plan)
+	}
 	head.TakesOver = opts.TakesOver
-	r.past.Head.TakesOver = opts.TakesOver
-	r.past.Head.Invocation.Playbook = inv.Playbook
 	r.journal.Mirror = r.env.Fleet.Mirror
 	if head.Fleet, head.Mirrored = r.env.Fleet.ID, r.env.Fleet.Mirror != nil; head.Mirrored {
 		for i := range head.Inputs {
@@ -160,7 +158,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 		}
 	}
 	return &runner{
-		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, past: history.NewState(), began: env.now(),
+		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, state: history.NewState(), began: env.now(),
 		world: &world.World{Hosts: map[string]*world.Host{}}, down: map[string]bool{}, served: map[string]bool{}, missed: map[string]bool{},
 		hooks: hookRuns{progress: map[string]*pairProgress{}, held: map[string]int{}},
 	}

@@ -66,7 +66,12 @@ func (x *taskRun) failOpen(ctx context.Context, l history.IntentLine) (v cty.Val
 
 // confirmSecondRun asks before a resume repeats a command with repeatable = false that has taken effect.
 func (x *taskRun) confirmSecondRun(ctx context.Context) (isDone bool, err error) {
-	earlier, hasRun := x.past.FindEarlierIntent(x.address)
+	if !x.t.Type.IsCommand() || !x.state.IsResumed() {
+		return false, nil
+	}
+	x.mu.Lock()
+	earlier, hasRun := x.state.FindEarlierIntent(x.address)
+	x.mu.Unlock()
 	hasConsent := x.runsAgain || x.mayRepeat
 	if !hasRun || !x.forbidsRepetition(earlier) || hasConsent || x.place != engine.InPhase {
 		return false, nil
@@ -85,7 +90,9 @@ func (x *taskRun) forbidsRepetition(l history.IntentLine) bool {
 	return x.t.Type.IsCommand() && isStated && !isRepeatable
 }
 
-func (x *taskRun) isAssumedDone() bool { return x.past.IsAssumedDone(x.t, x.address, x.env.AssumeDone) }
+func (x *taskRun) isAssumedDone() bool {
+	return readState(x.runner, func(s *history.State) bool { return s.IsAssumedDone(x.t, x.address, x.env.AssumeDone) })
+}
 
 // useAssumedDone is isAssumedDone, but true only once for each round. The operator speaks of the execution that has
 // stopped. A cleanup task is due again after its phase was repeated, and then has to run.
@@ -102,9 +109,9 @@ func (x *taskRun) takeAsDone() (cty.Value, error) {
 	x.emitStart(engine.Planned{Summary: "is assumed to be done"})
 	results := evaluate.WithChanged(x.t.Type.ResultsWithoutAnswer(x.plain), true)
 	if _, isOpen := x.openIntent(); !isOpen { // it may have finished in an earlier attempt of its phase
-		results = x.past.WithEarlierChange(x.asRepeat(engine.State{}), results)
+		results = x.withEarlierChange(x.asRepeat(engine.State{}), results)
 	}
-	x.clearOpen()
+	x.isSettled = true
 	x.how, x.changed, x.isDeclaredDone = Reconciled, true, true
 	return results, x.recordOverride(x.address + " was declared done")
 }
@@ -112,10 +119,10 @@ func (x *taskRun) takeAsDone() (cty.Value, error) {
 // checkAssumedDone refuses a name that the run has not begun. With --yes, a typing mistake would repeat the command.
 func (r *runner) checkAssumedDone() error {
 	for _, address := range r.env.AssumeDone {
-		if r.past.WasSent(address) {
+		if r.state.HasIntent(address) {
 			continue
 		}
-		open := cmp.Or(prose.List(slices.Sorted(maps.Keys(r.past.Open))), "none")
+		open := cmp.Or(prose.List(slices.Sorted(maps.Keys(r.state.Open))), "none")
 		return outcome.Errorf(ErrInput, "--assume-done names %s, which this run has not started. Interrupted tasks: %s", address, open)
 	}
 	return nil
@@ -127,13 +134,14 @@ func (x *taskRun) hasMissedAnswer() bool {
 	if !x.t.Type.IsCommand() || !x.isChange() || x.leftOut != "" || x.isDeclaredDone {
 		return false
 	}
-	return x.how == Reconciled || (x.how == Already && x.past.WasSent(x.address))
+	wasSent := readState(x.runner, func(s *history.State) bool { return s.WasSent(x.address) })
+	return x.how == Reconciled || (x.how == Already && wasSent)
 }
 
 // mayRunAgain reports whether this walk offers to run a command for its output. An abort and an interrupted rescue
 // only take changes back.
 func (x *taskRun) mayRunAgain() bool {
-	isRescuing := x.past.Phases[x.key].State == history.PhaseRescuing
+	isRescuing := x.phaseState() == history.PhaseRescuing
 	return !x.runsNothingAgain && !isRescuing && (!x.aborting || x.inHook())
 }
 
@@ -160,7 +168,7 @@ func (x *taskRun) offerToRunAgain(ctx context.Context, results cty.Value, need s
 	})
 	x.runsAgain = err == nil && !isDone
 	if x.runsAgain {
-		x.clearOpen()
+		x.isSettled = true
 		x.noteOutdated(writers)
 	}
 	return err
@@ -174,7 +182,7 @@ func (x *taskRun) withoutAnswer(ctx context.Context) (cty.Value, error) {
 		return results, nil
 	}
 	if x.how == Already {
-		results = x.past.WithEarlierChange(x.asRepeat(engine.State{}), results)
+		results = x.withEarlierChange(x.asRepeat(engine.State{}), results)
 	}
 	need := x.describeNeed(results)
 	if isOpen, _ := x.checkPostconditions(results); isOpen && need == "" {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -20,7 +19,7 @@ import (
 
 // fail ends a phase whose tasks have stopped with err. It runs the cleanup where that is safe.
 func (p *runPhase) fail(ctx context.Context, s *engine.Scope, err error) error {
-	isReplay := p.past.Phases[p.key].State == history.PhaseOK // later phases rely on what it has done
+	isReplay := p.state.Phases[p.key].State == history.PhaseOK // later phases rely on what it has done
 	if isReplay {
 		p.emitEnd(outcome.StatusOf(err))
 		return err
@@ -73,9 +72,9 @@ func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
 // left open, in the phase or in a playbook that it calls. An abort cleans up all the same, since it is the last
 // chance; see judgeOpenCommands.
 func (p *runPhase) postponeCleanup(err error) bool {
-	unchecked := lists.Filter(slices.Sorted(maps.Keys(p.past.Open)), func(address string) bool {
+	unchecked := lists.Filter(p.state.ListLeftOpen(), func(address string) bool {
 		wasTried := slices.Contains(p.triedOpen, address) && !errors.Is(err, ErrInterrupted)
-		return !wasTried && evaluate.BelongsTo(address, p.listAddresses()) && p.past.MayBeRunning(address)
+		return !wasTried && evaluate.BelongsTo(address, p.listAddresses()) && p.state.MayBeRunning(address)
 	})
 	if p.closes() || len(unchecked) == 0 {
 		return false
@@ -91,7 +90,7 @@ func (p *runPhase) postponeCleanup(err error) bool {
 // isWithdrawn reports whether the failed attempt has tried no change, and the rescue before it is still unfinished. A
 // rescue with the results of this attempt would find nothing to undo, and the earlier one would be forgotten.
 func (p *runPhase) isWithdrawn() bool {
-	return p.owedFor != nil && !slices.ContainsFunc(p.listAddresses(), p.past.HasTriedChange)
+	return p.owedFor != nil && !slices.ContainsFunc(p.listAddresses(), p.state.HasTriedChange)
 }
 
 // listAddresses returns the addresses of the phase's tasks, without those of its cleanup.
@@ -105,12 +104,12 @@ func (p *runPhase) completeResults(ctx context.Context, s *engine.Scope) error {
 		_, hasResults := s.Tasks[t.Name]
 		switch {
 		case hasResults:
-		case i < len(p.ph.Tasks) && p.past.WasReached(p.prefix+"task."+t.Name):
+		case i < len(p.ph.Tasks) && p.state.WasReached(p.prefix+"task."+t.Name):
 			if err := p.restoreResults(ctx, t, s); err != nil {
 				return err
 			}
 		default:
-			s.Tasks[t.Name] = p.past.UnreachedResults(p.prefix, t)
+			s.Tasks[t.Name] = p.state.UnreachedResults(p.prefix, t)
 		}
 	}
 	return nil
@@ -165,7 +164,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 // finishRescue runs the remaining rescue and always tasks of a phase.
 func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
 	p.emitStart()
-	l := p.past.Phases[p.key]
+	l := p.state.Phases[p.key]
 	for _, t := range p.ph.Tasks {
 		if err := p.restoreResults(ctx, t, s); err != nil {
 			return err
@@ -185,7 +184,7 @@ func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
 
 // reopenRescue records that the rescue of a failed phase continues.
 func (p *runPhase) reopenRescue() error {
-	l := p.past.Phases[p.key]
+	l := p.state.Phases[p.key]
 	return p.recordState(history.PhaseRescuing, &taskError{address: l.Task, err: errors.New(l.Message)})
 }
 
@@ -196,7 +195,7 @@ func (p *runPhase) rescueBlocker(stuck error) error {
 	if stuck == nil || p.closes() {
 		return nil
 	}
-	if len(p.past.MembersAddedBy(p.listAddresses())) == 0 {
+	if len(p.state.MembersAddedBy(p.listAddresses())) == 0 {
 		return nil
 	}
 	return stuck

@@ -120,7 +120,7 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 }
 
 // recordDone records the task's end. The task is reported as done only after that.
-func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, members *history.MembersLine) error {
+func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, advance func(*world.World)) error {
 	v, err := journal.Encode(redact.MarkResults(x.scrub, x.t.Type, x.markUnstored(results)))
 	if err != nil {
 		return fmt.Errorf("its results cannot be recorded: %w", err)
@@ -128,7 +128,7 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 	line := history.DoneLine{
 		T: "done", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Status: status, How: x.how, Changed: x.changed, Attempt: x.attempt, Results: v,
-		Elapsed: x.env.now().Sub(x.began), Budget: after, Members: members, At: x.env.now(), Message: x.message,
+		Elapsed: x.env.now().Sub(x.began), Budget: after, At: x.env.now(), Message: x.message,
 	}
 	isShared := x.env.Fleet.Mirror != nil // readers of that store could try passwords
 	if !isShared {
@@ -137,7 +137,7 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 	if x.isChange() {
 		tearPoint("P6 "+x.address, func() { _ = x.journal.Tear(line) })
 	}
-	if err := x.record(line); err != nil {
+	if err := x.recordWithMembers(line, advance); err != nil {
 		x.emit(x.newEvent(Finding, func(e *Event) {
 			e.Message = "the task is done, but the run journal could not be written"
 			e.Diagnostics = engine.Diagnostics{evaluate.TaskFinding(x.t, outcome.CodeJournal, "Run journal not written",
@@ -147,13 +147,18 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 		}))
 		return err
 	}
-	x.mu.Lock()
-	x.effects.addEnded(line)
-	x.mu.Unlock()
 	if x.isChange() {
 		killPoint("P7 " + x.address)
 	}
 	return nil
+}
+
+func (x *taskRun) recordWithMembers(line history.DoneLine, advance func(*world.World)) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	line.Members = x.membersAfter(advance)
+	x.effects.told[x.address] = true
+	return x.recordLocked(line)
 }
 
 // markUnstored marks the results that the run journal has to leave out, although they are not sensitive values: the
@@ -188,7 +193,6 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 	if advance != nil {
 		before, after = x.advanceModel(advance)
 	}
-	members := x.membersAfter(x.address, advance)
 	x.noteCommand()
 	if x.isUntilLost(results) {
 		x.warn(engine.Diagnostic{
@@ -209,7 +213,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		ds = engine.Diagnostics{evaluate.TaskFinding(x.t, CodeCondition, "Postcondition failed", evaluate.Sentence(why.Error()), x.address, nil)}
 	}
 	if ds.HasErrors() {
-		if err := x.recordFailure(history.EffectThere, ds, members); err != nil {
+		if err := x.recordFailure(history.EffectThere, ds, advance); err != nil {
 			return cty.NilVal, err
 		}
 		return cty.NilVal, ds
@@ -217,7 +221,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 	if x.t.Type.Purpose == engine.Informs {
 		x.inform()
 	}
-	if err := x.recordDone(results, OK, after, members); err != nil {
+	if err := x.recordDone(results, OK, after, advance); err != nil {
 		return cty.NilVal, err
 	}
 	if x.changed && x.place != engine.InPhase && x.scope.Error != cty.NilVal {
@@ -252,14 +256,17 @@ func (x *taskRun) emitDone(before, after *world.Budget) {
 	}))
 }
 
-// recordFailure records that an attempt failed, what is known about its effect, and the
-// members after it, nil if it did not change them.
-func (x *taskRun) recordFailure(effect history.FailEffect, cause error, members *history.MembersLine) error {
-	return x.record(history.FailLine{
-		T: "fail", Task: x.address, Host: x.host, Effect: effect,
-		Message: x.describeWithOutput(cause), Members: members, At: x.env.now(),
+// recordFailure records that an attempt failed, and what is known about its effect. advance applies that effect to a
+// model; nil if there is none.
+func (x *taskRun) recordFailure(effect history.FailEffect, cause error, advance func(*world.World)) error {
+	line := history.FailLine{
+		T: "fail", Task: x.address, Host: x.host, Effect: effect, Message: x.describeWithOutput(cause), At: x.env.now(),
 		Killed: evaluate.RunsCommand(x.t.Type) && errors.Is(cause, conn.ErrKilled) && errors.Is(cause, engine.ErrBlind),
-	})
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	line.Members = x.membersAfter(advance)
+	return x.recordLocked(line)
 }
 
 // isChange reports whether the task may change anything outside the run.

@@ -95,15 +95,15 @@ func (p *runPhase) allTasks() []*engine.Task {
 }
 
 func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
-	owes := p.past.HasUnfinishedRescue(p.ph, p.prefix, p.key)
-	if state := p.past.Phases[p.key].State; p.closes() && !owes && (state == "" || state == history.PhaseFailed) {
+	owes := p.state.HasUnfinishedRescue(p.ph, p.prefix, p.key)
+	if state := p.state.Phases[p.key].State; p.closes() && !owes && (state == "" || state == history.PhaseFailed) {
 		return errAborted
 	} else if owes && state == history.PhaseFailed {
 		if err := p.reopenRescue(); err != nil {
 			return err
 		}
 	}
-	state := p.past.Phases[p.key].State
+	state := p.state.Phases[p.key].State
 	if skip, err := p.checkWhen(s); err != nil || skip {
 		return err
 	}
@@ -142,7 +142,7 @@ func (p *runPhase) checkWhen(s *engine.Scope) (bool, error) {
 	if p.ph.When == nil {
 		return false, nil
 	}
-	state := p.past.Phases[p.key].State
+	state := p.state.Phases[p.key].State
 	skip := state == history.PhaseSkipped
 	if state == "" || state == history.PhaseFailed {
 		v, ds := p.ph.When.Eval(s)
@@ -201,25 +201,29 @@ func (p *runPhase) recordState(state history.PhaseState, err error) error {
 		l.Tasks = evaluate.ListRepeated(p.ph, p.prefix)
 		l.Remembers = evaluate.ListRemembered(p.ph, p.prefix)
 	}
-	if err := p.record(l); err != nil {
-		return err
-	}
-	p.past.AddPhase(l)
-	return nil
+	return p.record(l)
+}
+
+func (p *runPhase) phaseState() history.PhaseState {
+	return readState(p.runner, func(s *history.State) history.PhaseState { return s.Phases[p.key].State })
+}
+
+func (r *runner) isDone(address string) bool {
+	return readState(r, func(s *history.State) bool { return s.IsDone(address) })
 }
 
 func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for i := 0; i < len(p.ph.Tasks); i++ {
 		t := p.ph.Tasks[i]
 		address := p.prefix + "task." + t.Name
-		if p.closes() && p.past.HadNoRounds(address) { // its list may have elements by now
+		if p.closes() && p.state.HadNoRounds(address) { // its list may have elements by now
 			s.Tasks[t.Name] = evaluate.SkippedResults(t)
 			continue
 		}
 		if p.closes() && !p.hasBegun(address) {
 			return errAborted
 		}
-		if p.stopping() && !p.past.IsDone(address) {
+		if p.stopping() && !p.state.IsDone(address) {
 			return ErrInterrupted
 		}
 		p.emitStart()
@@ -238,7 +242,7 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for _, t := range p.ph.Rescue {
 		s.Tasks[t.Name] = evaluate.SkippedResults(t)
 	}
-	if p.closes() && p.past.Phases[p.key].State != history.PhaseOK {
+	if p.closes() && p.state.Phases[p.key].State != history.PhaseOK {
 		return errAborted
 	}
 	return nil

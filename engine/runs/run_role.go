@@ -42,7 +42,9 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 	}
 	x.emitStart(engine.Planned{Summary: prose.OneLine(message)})
 	q := Question{Address: x.address, Text: x.scrub.String(message), Typed: typed}
-	a, known := x.past.Answers[x.address]
+	x.mu.Lock()
+	a, known := x.state.Answers[x.address]
+	x.mu.Unlock()
 	saidYes := known && a.Question == q.Text && a.Yes
 	textMatches := typed == "" || a.Answer == typed
 	if !saidYes || !textMatches {

@@ -66,10 +66,10 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.
 func (p *runPhase) resultsOfOmitted(t *engine.Task, address string) cty.Value {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.past.WasReached(address) {
+	if !p.state.WasReached(address) {
 		return evaluate.NullResults(t, Skipped)
 	}
-	v, err := p.past.RecordedResults(t, address)
+	v, err := p.state.RecordedResults(t, address)
 	if err != nil { // the round may have had any effect
 		return evaluate.NullResults(t, Failed)
 	}
@@ -79,7 +79,7 @@ func (p *runPhase) resultsOfOmitted(t *engine.Task, address string) cty.Value {
 // refuseToBegin returns the error of a round of a phase that does not begin, because the run is aborted or stopped.
 func (p *runPhase) refuseToBegin(address string) error {
 	switch {
-	case p.past.IsDone(address):
+	case p.isDone(address):
 		return nil
 	case p.closes() && !p.hasBegun(address):
 		return errAborted

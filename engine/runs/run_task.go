@@ -23,7 +23,9 @@ import (
 // runTask runs all rounds of a task and puts their results into s.
 func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Place, s *engine.Scope) error {
 	address := p.prefix + "task." + t.Name
-	before, begun := p.past.Loops[address]
+	p.mu.Lock()
+	before, begun := p.state.Loops[address]
+	p.mu.Unlock()
 	rs, known, ds := evaluate.ResumedRounds(t, address, s, before)
 	switch {
 	case ds.HasErrors():
@@ -80,7 +82,7 @@ func (x *taskRun) runOrRestore(ctx context.Context) (cty.Value, error) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.past.FailedResults(x.t, x.address), err
+	return x.state.FailedResults(x.t, x.address), err
 }
 
 // reportFailure makes err the error of the task and reports it. The error of a task in a
@@ -128,6 +130,7 @@ type taskRun struct {
 	mayRepeat      bool // see confirmSecondRun
 	isDeclaredDone bool // see takeAsDone
 
+	isSettled          bool // the change that an earlier process has left open is known to have taken effect
 	hasAwaitedCommands bool // see awaitCommands
 }
 
@@ -140,7 +143,7 @@ func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place
 
 // runRound runs one round, or takes its recorded results.
 func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
-	if l, ok := x.past.Done[x.address]; ok {
+	if l, ok := x.lastDone(x.address); ok {
 		v, again, err := x.takeRecorded(ctx, l)
 		if err != nil || !again {
 			return v, err
@@ -148,7 +151,7 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 		return x.readAgain(ctx)
 	}
 	v, err := x.runUnfinished(ctx)
-	if _, isOpen := x.openIntent(); !isOpen {
+	if _, isOpen := x.openIntent(); !isOpen && !x.isSettled {
 		return v, err
 	}
 	x.mu.Lock()
@@ -353,8 +356,8 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 	l.Cluster = l.Cluster.On(x.host)
 	l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, x.joinedEndpoints())
 	l.Task, l.Began = x.address, x.runner.began
-	if past := x.past.Processes; len(past) > 0 {
-		l.Began = past[0].At
+	if x.state.IsResumed() {
+		l.Began = readState(x.runner, func(s *history.State) time.Time { return s.Processes[0].At })
 	}
 	if x.isReplaced() {
 		l.Cluster.ID = "" // the inventory's is of the cluster that was there before

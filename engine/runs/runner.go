@@ -49,7 +49,8 @@ type runner struct {
 	scrub            *Scrubber
 	by               string // who runs this process
 	began            time.Time
-	past             *history.State // from the lines of earlier processes
+	takenOverBy      *Takeover     // nil unless another run has taken this one over
+	losses           []engine.Loss // that the operator has to confirm before the first task
 	skipsHooks       bool
 	hooks            hookRuns
 	notes            runNotes
@@ -63,6 +64,7 @@ type runner struct {
 
 	mu        sync.Mutex
 	journal   *journal.Journal
+	state     *history.State // of all lines in the journal; only recordLocked changes it
 	world     *world.World
 	seen      time.Time // when the cluster was surveyed last
 	moved     time.Time // when a task last began to stop a member, or changed who serves
@@ -105,9 +107,14 @@ func (r *runner) recordLocked(line any) error {
 		return engine.Tag(err, ErrState)
 	}
 	r.recorded = r.env.now()
-	r.past.NoteTrace(line)
-	r.past.NoteEdits(line)
-	return nil
+	return engine.Tag(r.state.Apply(line), ErrState)
+}
+
+// readState returns what read finds in the state, to which other rounds may add lines at any time.
+func readState[T any](r *runner, read func(*history.State) T) T {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return read(r.state)
 }
 
 // emit sends an event, without secrets.
@@ -192,22 +199,22 @@ func (r *runner) surveySince(ctx context.Context, quiet time.Time, silence engin
 func (r *runner) isReplaced() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past.Replaced
+	return r.state.Replaced
 }
 
 // newEndpoints returns the endpoints of the new cluster, beside the inventory's.
 func (r *runner) newEndpoints() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past.Elsewhere
+	return r.state.Elsewhere
 }
 
 // surveyAtStart surveys the cluster before the first task, and compares its members with
 // those that the journal expects, unless an open task has to be settled first.
 func (r *runner) surveyAtStart(ctx context.Context) error {
-	r.exposure.Died = r.past.Died
+	r.exposure.Died = r.state.Died
 	r.resurvey(ctx, engine.SkipSilentIfQuorum)
-	if r.past.TakenOverBy != nil {
+	if r.takenOverBy != nil {
 		return nil // the other run may have changed the members and their machines
 	}
 	if err := r.recordContacts(); err != nil {
@@ -216,7 +223,7 @@ func (r *runner) surveyAtStart(ctx context.Context) error {
 	if err := r.expectMembers(); err != nil {
 		return err
 	}
-	if r.settling = len(r.past.Open) > 0; r.settling {
+	if r.settling = len(r.state.Open) > 0; r.settling {
 		return nil
 	}
 	return r.sameMembers(ctx)
@@ -241,7 +248,7 @@ func (r *runner) advanceModel(f func(w *world.World)) (before, after *world.Budg
 // recordStart records that this process works on the run from now on.
 func (r *runner) recordStart(operation string) error {
 	return r.record(history.IncarnationLine{
-		T: "incarnation", N: r.past.ProcessCount + 1, Operation: operation, PID: os.Getpid(),
+		T: "incarnation", N: r.state.ProcessCount + 1, Operation: operation, PID: os.Getpid(),
 		User: r.by, At: r.env.now(),
 	})
 }
@@ -252,12 +259,12 @@ func (r *runner) run(ctx context.Context) Outcome {
 	r.emit(Event{Kind: RunStart, Message: r.program.Name})
 	w := runWalk{runner: r, program: r.program}
 	s := evaluate.NewScope(r.env.Identity)
-	for _, loss := range r.past.Head.Losses {
+	for _, loss := range r.losses {
 		if err := r.confirmLoss(ctx, loss); err != nil {
 			return r.finish(nil, err)
 		}
 	}
-	if r.past.ProcessCount == 0 { // else open tasks are settled before any host is taken over
+	if !r.state.IsResumed() { // else open tasks are settled before any host is taken over
 		r.env.access().Preconnect(ctx, r.program)
 		ahead, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -305,7 +312,8 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	}
 	now := r.env.now()
 	exposed := r.exposure.End(now)
-	o := Outcome{RunID: r.env.Identity.ID, Exposed: r.past.Exposed + exposed, sent: r.sent}
+	noQuorum := r.state.Outage + r.exposure.Outage.End(now)
+	o := Outcome{RunID: r.env.Identity.ID, Exposed: r.state.Exposed + exposed, sent: r.sent}
 	if err == nil {
 		o.Outputs = map[string]cty.Value{}
 		for _, out := range outs {
@@ -324,8 +332,9 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	} else if len(outs) > 0 {
 		r.emit(Event{Kind: OutputsKnown, Outputs: outs})
 	}
+	verifyState(r)
 	r.emit(Event{
-		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: r.past.Outage + r.exposure.Outage.End(now), Blind: r.exposure.Blind, Outputs: outs,
+		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: noQuorum, Blind: r.exposure.Blind, Outputs: outs,
 		After: r.exposure.BudgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err), CarryOver: r.listCarryOver(),
 	})
 	return o
@@ -375,16 +384,11 @@ func (r *runner) recordContacts() error {
 		return nil
 	}
 	for _, c := range learnt {
-		before := r.past.Contacts[cmp.Or(c.Host, c.Address)]
+		before := r.state.Contacts[cmp.Or(c.Host, c.Address)]
 		if before.Key != "" && c.Key != "" && c.Address == before.Address && c.Key != before.Key {
 			return fmt.Errorf("%w: the host key of %s has changed during this run: it is %s and was %s; another machine may have its address",
 				conn.ErrRefused, c.Address, c.Key, before.Key)
 		}
 	}
-	l := history.ContactsLine{T: "contacts", Contacts: slices.Clone(learnt), At: r.env.now()}
-	if err := r.recordLocked(l); err != nil {
-		return err
-	}
-	r.past.AddContacts(l)
-	return nil
+	return r.recordLocked(history.ContactsLine{T: "contacts", Contacts: learnt, At: r.env.now()})
 }

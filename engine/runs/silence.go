@@ -55,7 +55,7 @@ func (x *taskRun) probesSpareFirst() bool {
 // guard of the removal could no longer see that. The caller holds mu.
 func (x *taskRun) checkReturned() []world.Check {
 	m := x.world.Cluster.OnHost(x.host)
-	if m == nil || x.rollsBack() || !slices.Contains(x.past.Head.RemovesAsFailed, m.ID) {
+	if m == nil || x.rollsBack() || !slices.Contains(x.state.Head.RemovesAsFailed, m.ID) {
 		return nil
 	}
 	var state string

@@ -34,13 +34,13 @@ func (x *taskRun) changesCluster() bool { return x.isChange() && !x.t.Type.Indep
 
 // listTakeovers returns the runs that this change takes over, and whose takeover is not recorded yet.
 func (x *taskRun) listTakeovers(ctx context.Context, look engine.Look) ([]string, error) {
-	if !x.changesCluster() || x.past.TakenOverBy != nil {
+	if !x.changesCluster() || x.takenOverBy != nil {
 		return nil, nil
 	}
 	notes := x.listNotes()
-	ids := slices.Concat(x.past.Head.TakesOver, x.listRunsInVariable())
+	ids := slices.Concat(x.state.Head.TakesOver, x.listRunsInVariable())
 	unfinished := lists.Filter(notes, func(n Note) bool { return n.IsUnfinished() && x.isForeign(n.RunID) })
-	if len(unfinished) > 0 && !x.aborting && x.past.End == nil {
+	if len(unfinished) > 0 && !x.aborting && x.state.End == nil {
 		maskers, err := x.listMaskers(ctx, look)
 		if err != nil {
 			return nil, err
@@ -65,10 +65,10 @@ func keepResumable(ids []string, notes []Note) []string {
 // takeOverWithoutChange is for a run that has succeeded and found nothing to change. If the other run was killed after
 // its last change and its machine is lost, nothing else can end its note.
 func (r *runner) takeOverWithoutChange(ctx context.Context) {
-	if len(r.past.Head.TakesOver) == 0 {
+	if len(r.state.Head.TakesOver) == 0 {
 		return
 	}
-	ids := keepResumable(r.past.Head.TakesOver, r.listNotes())
+	ids := keepResumable(r.state.Head.TakesOver, r.listNotes())
 	if len(ids) == 0 {
 		return
 	}
@@ -160,17 +160,17 @@ func (r *runner) checkTakeovers(ids []string) error {
 	return nil
 }
 
-// learnTakeover sets r.past.TakenOverBy from the notes and from the run's directory. Unless the run is to be closed,
+// learnTakeover sets r.takenOverBy from the notes and from the run's directory. Unless the run is to be closed,
 // a takeover is an error.
 func (r *runner) learnTakeover(record *Record, notes []Note, closes bool) error {
 	id := record.Identity.ID
-	if r.past.Head.Apart {
+	if r.state.Head.Apart {
 		return nil
 	}
 	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, id), findLaterCopy(record.Dir, notes))
-	r.past.TakenOverBy = by
+	r.takenOverBy = by
 	history.RememberTakeover(record.Dir, by)
-	if by == nil || closes || r.past.End != nil { // of a closed run, resume only runs hooks
+	if by == nil || closes || r.state.End != nil { // of a closed run, resume only runs hooks
 		return nil
 	}
 	return outcome.Errorf(ErrDrift, "run %s %s, so it cannot be resumed. Close it with %s, which undoes nothing and runs the open after tasks of its hooks",
@@ -182,10 +182,10 @@ func (r *runner) checkNotes(ctx context.Context, record *Record, closes bool) er
 	if err := r.learnTakeover(record, r.listNotes(), closes); err != nil {
 		return err
 	}
-	runsOnlyHooks := r.past.End != nil || r.past.TakenOverBy != nil
+	runsOnlyHooks := r.state.End != nil || r.takenOverBy != nil
 	unread := r.notes.book.WhyUnread()
 	switch {
-	case runsOnlyHooks, r.past.Head.Apart:
+	case runsOnlyHooks, r.state.Head.Apart:
 		return nil
 	case unread != nil && ctx.Err() != nil:
 		return ErrInterrupted
@@ -195,7 +195,7 @@ func (r *runner) checkNotes(ctx context.Context, record *Record, closes bool) er
 	case closes:
 		return nil
 	}
-	return r.checkTakeovers(r.past.Head.TakesOver)
+	return r.checkTakeovers(r.state.Head.TakesOver)
 }
 
 // findLaterCopy returns a takeover if the hosts know of a later process of the open run in dir than its run journal does.

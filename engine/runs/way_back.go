@@ -42,7 +42,7 @@ func (w *runWalk) resumeWayBack(ctx context.Context, s *engine.Scope) error {
 	if err := w.forgetOutdatedWayBack(); err != nil {
 		return err
 	}
-	past := w.past.WayBack
+	past := w.state.WayBack
 	t, _ := evaluate.FindWayBack(w.program)
 	switch {
 	case past.State == history.WayBackDone && w.closes():
@@ -58,7 +58,7 @@ func (w *runWalk) resumeWayBack(ctx context.Context, s *engine.Scope) error {
 	switch {
 	case err == nil:
 		return errWentBack
-	case w.past.WayBack.State == history.WayBackUnused:
+	case w.state.WayBack.State == history.WayBackUnused:
 		return nil
 	}
 	return err
@@ -66,12 +66,12 @@ func (w *runWalk) resumeWayBack(ctx context.Context, s *engine.Scope) error {
 
 func (w *runWalk) forgetOutdatedWayBack() error {
 	w.mu.Lock()
-	isOutdated := w.past.IsWayBackOutdated(&w.world.Cluster)
+	isOutdated := w.state.IsWayBackOutdated(&w.world.Cluster)
 	w.mu.Unlock()
 	if !isOutdated {
 		return nil
 	}
-	past := w.past.WayBack
+	past := w.state.WayBack
 	return w.recordWayBack(history.WayBackLine{Task: past.Task, State: history.WayBackUnused, FailedAbort: past.FailedAbort})
 }
 
@@ -85,11 +85,11 @@ func refuseAfterWayBack(run string) error {
 func (w *runWalk) refuseOldCluster() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.past.ServesOldCluster(&w.world.Cluster) || w.aborting {
+	if !w.state.ServesOldCluster(&w.world.Cluster) || w.aborting {
 		return nil
 	}
 	return outcome.Errorf(ErrDrift, "the old cluster %s serves again, so this run cannot be resumed. Close it with %s, and start a new run",
-		w.past.Began, advice.Inline("abort", w.env.Identity.ID))
+		w.state.Began, advice.Inline("abort", w.env.Identity.ID))
 }
 
 // mayGoBack reports whether the way back is tried after a phase has ended with err. It is not tried after
@@ -98,9 +98,9 @@ func (w *runWalk) refuseOldCluster() error {
 func (w *runWalk) mayGoBack(ctx context.Context, err error) bool {
 	t, phase := evaluate.FindWayBack(w.program)
 	switch {
-	case t == nil, w.back != nil, w.inHook(), !w.past.HasEntered(w.phaseKey(phase)):
+	case t == nil, w.back != nil, w.inHook(), !w.state.HasEntered(w.phaseKey(phase)):
 		return false
-	case w.past.WayBack.State != history.WayBackUnused: // a called playbook has taken its own
+	case w.state.WayBack.State != history.WayBackUnused: // a called playbook has taken its own
 		return false
 	case ctx.Err() != nil, errors.Is(err, ErrInterrupted), errors.Is(err, ErrState), errors.Is(err, errPaused):
 		return false
@@ -112,19 +112,19 @@ func (w *runWalk) mayGoBack(ctx context.Context, err error) bool {
 
 // goBack takes the way back after cause, and returns the error that the walk ends with.
 func (w *runWalk) goBack(ctx context.Context, s *engine.Scope, cause error) error {
-	followsFailedAbort := w.past.WayBack.FailedAbort == w.past.ProcessCount
+	followsFailedAbort := w.state.WayBack.FailedAbort == w.state.ProcessCount-1
 	err := w.runWayBack(ctx, s, cause)
 	switch {
 	case errors.Is(err, ErrState), errors.Is(err, ErrInterrupted):
 		return err
 	case !w.closes():
 		return cause
-	case w.past.WayBack.State == history.WayBackDone:
+	case w.state.WayBack.State == history.WayBackDone:
 		return errAborted
 	case err == nil:
 		return cause
 	case followsFailedAbort:
-		w.owing = append(w.owing, w.past.WayBack.Task)
+		w.owing = append(w.owing, w.state.WayBack.Task)
 		return errAborted
 	}
 	return w.keepOpen(err)
@@ -132,8 +132,8 @@ func (w *runWalk) goBack(ctx context.Context, s *engine.Scope, cause error) erro
 
 // keepOpen ends an abort whose way back has failed with err. Closing the run would take away the way forward.
 func (w *runWalk) keepOpen(err error) error {
-	l := w.past.WayBack
-	l.FailedAbort = w.past.ProcessCount + 1
+	l := w.state.WayBack
+	l.FailedAbort = w.state.ProcessCount
 	if err := w.recordWayBack(l); err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (w *runWalk) runWayBack(ctx context.Context, s *engine.Scope, cause error) 
 	t, phase := evaluate.FindWayBack(w.program)
 	back := &wayBackWalk{address: w.prefix + "task." + t.Name}
 	unused := history.WayBackLine{Task: back.address, State: history.WayBackUnused}
-	if w.past.WayBack.IsUnfinished() {
+	if w.state.WayBack.IsUnfinished() {
 		t = evaluate.Unconditional(t)
 	} else if err := w.recordWayBack(unused); err != nil { // what a killed process has read is out of date
 		return err
@@ -164,7 +164,7 @@ func (w *runWalk) runWayBack(ctx context.Context, s *engine.Scope, cause error) 
 	err := p.runTask(ctx, t, engine.InRescue, evaluate.ScopeOfWayBack(p.ph, s, cty.StringVal(task), cty.StringVal(w.scrub.String(text))))
 	w.undone = undone // these are about the phase that has failed first
 
-	state := w.past.WayBack.State
+	state := w.state.WayBack.State
 	isWithdrawn := err != nil && state == history.WayBackBegun && back.isRescued
 	switch {
 	case state == history.WayBackUnused, isWithdrawn:
@@ -191,7 +191,7 @@ func (p *runPhase) advanceWayBack() error {
 		return nil
 	}
 	p.back.isRescued = false
-	past := p.past.WayBack
+	past := p.state.WayBack
 	switch {
 	case past.State == history.WayBackCommitted, past.Phase == p.key:
 		return nil
@@ -203,18 +203,12 @@ func (p *runPhase) advanceWayBack() error {
 
 func (r *runner) recordWayBack(l history.WayBackLine) error {
 	l.T, l.At = "back", r.env.now()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err := r.recordLocked(l); err != nil {
-		return err
-	}
-	r.past.AddWayBack(l)
-	return nil
+	return r.record(l)
 }
 
 // adviseOnWayBack corrects how to go on, if the run has turned back.
 func (r *runner) adviseOnWayBack(f *Failure) {
-	switch l := r.past.WayBack; {
+	switch l := r.state.WayBack; {
 	case l.State == history.WayBackDone:
 		f.WayBack, f.GoOn = "done", advice.Command("abort", r.env.Identity.ID)
 		f.Owing = nil

@@ -19,16 +19,17 @@ import (
 
 // Attempt is the end of an attempt, according to the journal.
 type Attempt struct {
-	Done   *DoneLine // nil if it failed
-	Fail   FailLine
-	status outcome.Status // if it failed
-	began  time.Time
-	intent IntentLine // the line before the change was sent; empty if there is none
+	Done    *DoneLine // nil if it failed
+	Fail    FailLine
+	status  outcome.Status // if it failed
+	began   time.Time
+	process int        // the number of the process that has found the failure
+	intent  IntentLine // the line before the change was sent; empty if there is none
 }
 
 // addFailure adds a failed attempt.
 func (f *State) addFailure(l FailLine, status outcome.Status) {
-	a := Attempt{Fail: l, status: status, began: cmp.Or(f.Open[l.Task].At, f.paused), intent: f.Open[l.Task]}
+	a := Attempt{Fail: l, status: status, process: f.ProcessCount, began: cmp.Or(f.Open[l.Task].At, f.paused), intent: f.Open[l.Task]}
 	if a.began.Before(f.processBegan()) {
 		a.began = l.At // this process has only found how it ended
 	}

@@ -24,8 +24,8 @@ type ContactsLine struct {
 	At       time.Time `json:"at"`
 }
 
-// AddContacts adds what a line says to what is known of the machines, by host.
-func (f *State) AddContacts(l ContactsLine) {
+// addContacts adds what a line says to what is known of the machines, by host.
+func (f *State) addContacts(l ContactsLine) {
 	for _, c := range l.Contacts {
 		name := cmp.Or(c.Host, c.Address)
 		known := f.Contacts[name]

@@ -49,13 +49,14 @@ func (f *State) findEarlier(r Repeat) (Attempt, bool) {
 }
 
 // FindEarlierIntent returns the intent of an unfinished round that has already taken effect, with any arguments: its
-// phase begins again, or its check has failed after the change.
+// phase begins again, or its check has failed after the change in an earlier process.
 func (f *State) FindEarlierIntent(address string) (IntentLine, bool) {
 	if a, found := f.earlier[address]; found {
 		return a.intent, true
 	}
 	for _, a := range slices.Backward(f.Attempts) {
-		if a.intent.Task == address {
+		isOwnRetry := a.process == f.ProcessCount
+		if a.intent.Task == address && !isOwnRetry {
 			return a.intent, a.Fail.Effect == EffectThere
 		}
 	}

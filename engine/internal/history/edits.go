@@ -32,8 +32,8 @@ type taskEdit struct {
 	managed.Edit
 }
 
-// NoteEdits notes what a line of any kind says about the edits of managed files.
-func (f *State) NoteEdits(line any) {
+// noteEdits notes what a line of any kind says about the edits of managed files.
+func (f *State) noteEdits(line any) {
 	switch l := line.(type) {
 	case EditLine:
 		f.endEdits(l.Task, l.State)

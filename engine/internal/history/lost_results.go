@@ -116,11 +116,3 @@ func (l IntentLine) IsRepeatable() (isRepeatable, isStated bool) {
 	}
 	return evaluate.Bool(evaluate.Attributes(args)["repeatable"])
 }
-
-// WasSent reports whether an earlier process has begun a change for the task, a round of it, or a task that it calls.
-func (f *State) WasSent(address string) bool { return hasTask(f.Args, address) }
-
-// IsAssumedDone reports whether the round is a command that was sent, and is among those that the operator has named.
-func (f *State) IsAssumedDone(t *engine.Task, address string, named []string) bool {
-	return t.Type.IsCommand() && evaluate.BelongsTo(address, named) && f.WasSent(address)
-}

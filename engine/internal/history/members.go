@@ -91,13 +91,13 @@ func SeenMembers(c *world.Cluster) (MembersLine, bool) {
 	return ListedMembers(c), true
 }
 
-// SetExpectedMembers makes l the members that the run expects.
-func (f *State) SetExpectedMembers(l *MembersLine) {
+// setExpectedMembers makes l the members that the run expects.
+func (f *State) setExpectedMembers(l *MembersLine) {
 	switch {
 	case l == nil:
 	case l.Cluster == "":
 		f.Members, f.Replaced = nil, f.Replaced || l.Replaced
-		f.Elsewhere = append(f.Elsewhere, l.Elsewhere...)
+		f.Elsewhere = lists.AppendNew(f.Elsewhere, l.Elsewhere...)
 	default:
 		f.Members = l
 	}

@@ -19,7 +19,7 @@ func (f *State) IsOutdated(t *engine.Task, p *engine.Program, prefix string, abo
 	}
 	// No member could answer until a later task starts it. The run goes on with what it would have known without the
 	// interruption, and the safety rules read the cluster themselves.
-	asksStoppedCluster := t.Type.Where == engine.Controller && f.hasStoppedOnlyVoter()
+	asksStoppedCluster := t.Type.Where == engine.Controller && f.leftOnlyVoterDown
 	return !asksStoppedCluster
 }
 

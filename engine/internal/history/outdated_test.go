@@ -26,6 +26,7 @@ func TestOutdatedReads(t *testing.T) {
 		for _, b := range c.budgets {
 			f.noteBudget(&b, time.Time{})
 		}
+		f.beginProcess(IncarnationLine{})
 		read := &engine.Task{Type: &engine.Type{Volatile: true, Where: c.where}}
 		if got := f.IsOutdated(read, &engine.Program{}, "", false); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)

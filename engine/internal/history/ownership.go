@@ -14,9 +14,9 @@ import (
 // its members, so that nothing can be compared.
 type owned map[string]string
 
-// SetFoundMembers sets the members of the run's beginning. Members found later were added
+// setFoundMembers sets the members of the run's beginning. Members found later were added
 // by somebody else, and accepted by the operator.
-func (f *State) SetFoundMembers(l MembersLine) {
+func (f *State) setFoundMembers(l MembersLine) {
 	if f.Own != nil {
 		return
 	}
@@ -27,8 +27,8 @@ func (f *State) SetFoundMembers(l MembersLine) {
 	}
 }
 
-// NoteMembersChange makes l the members that the run expects after the task.
-func (f *State) NoteMembersChange(task string, l *MembersLine) {
+// noteMembersChange makes l the members that the run expects after the task.
+func (f *State) noteMembersChange(task string, l *MembersLine) {
 	if l != nil && f.Own != nil && f.Members != nil {
 		for _, m := range l.Members {
 			known := slices.ContainsFunc(f.Members.Members, func(old memberLine) bool { return old.ID == m.ID })
@@ -37,7 +37,7 @@ func (f *State) NoteMembersChange(task string, l *MembersLine) {
 			}
 		}
 	}
-	f.SetExpectedMembers(l)
+	f.setExpectedMembers(l)
 }
 
 // MembersAddedBy returns the members that these tasks have added and that the run still

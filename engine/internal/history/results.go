@@ -21,8 +21,8 @@ type trace struct {
 	left bool // an attempt has failed, and had an effect or may have had one
 }
 
-// NoteTrace follows a line of the journal.
-func (f *State) NoteTrace(line any) {
+// noteTrace follows a line of the journal.
+func (f *State) noteTrace(line any) {
 	switch l := line.(type) {
 	case IntentLine:
 		f.traces[l.Task] = trace{sent: true, left: f.traces[l.Task].left}

@@ -4,6 +4,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
-// State is the state of a run after all lines of its journal.
+// State is the state of a run after all lines of its journal. Only a further line changes it: see Apply.
 type State struct {
 	Head         runLine
 	ProcessCount int // processes that have worked on the run
@@ -50,7 +51,6 @@ type State struct {
 	Replaced     bool               // the run has replaced that cluster by another one
 	Elsewhere    []string           // endpoints of the new cluster, beside the inventory's
 	WayBack      WayBackLine        // the last one
-	TakenOverBy  *Takeover          // not from the journal: resume and abort set it
 	Stop         *StopLine          // of the last process; nil if it was killed
 	End          *EndLine
 	Exposed      time.Duration
@@ -59,6 +59,12 @@ type State struct {
 	Died         time.Time     // when a process was killed while the cluster could not tolerate a failure; else zero
 	Last         time.Time
 	phase        string
+
+	lines             []json.RawMessage
+	sent              map[string]sending
+	doneBy            map[string]int // the number of the process that has written each line of Done
+	previousStop      *StopLine      // of the process before the last one
+	leftOnlyVoterDown bool           // see hasStoppedOnlyVoter; as the last process has found it
 }
 
 // NewState returns the state before the first line.
@@ -68,19 +74,27 @@ func NewState() *State {
 		Args: map[string]journal.Value{}, Loops: map[string][]string{}, Answers: map[string]AnswerLine{},
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
 		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
-		previous: map[string]failedPhase{},
+		previous: map[string]failedPhase{}, sent: map[string]sending{}, doneBy: map[string]int{},
 	}
 }
 
-// ReadLines reads the payloads of a journal. It skips unknown kinds of lines.
+// ReadLines reads the payloads of a journal whose last process has ended. It skips unknown kinds of lines.
 func ReadLines(payloads []json.RawMessage) (*State, error) {
+	f, err := Replay(payloads)
+	if err == nil {
+		f.endProcess(f.Last)
+	}
+	return f, err
+}
+
+// Replay is ReadLines for a caller that applies further lines.
+func Replay(payloads []json.RawMessage) (*State, error) {
 	f := NewState()
 	for i, p := range payloads {
 		if err := f.AddLine(p); err != nil {
 			return nil, outcome.Errorf(outcome.ErrState, "run journal line %d: %w", i+1, err)
 		}
 	}
-	f.endProcess(f.Last)
 	return f, nil
 }
 
@@ -120,6 +134,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 	if err := json.Unmarshal(p, &kind); err != nil {
 		return err
 	}
+	f.lines = append(f.lines, p)
 	before := f.Last
 	defer f.notePause(kind.T, kind.At)
 	if !kind.At.IsZero() {
@@ -134,18 +149,16 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "incarnation":
 		f.endProcess(before)
 		f.addCutOff(before)
-		f.ProcessCount, f.Stop = f.ProcessCount+1, nil
-		return DecodeLine(p, func(l IncarnationLine) {
-			f.Processes = append(f.Processes, Process{Operation: l.Operation, User: l.User, PID: l.PID, At: l.At, Ended: l.At})
-		})
+		return DecodeLine(p, f.beginProcess)
 	case "outside":
 		return DecodeLine(p, func(l OutsideLine) { f.outside = append(f.outside, l.OutsideTask) })
 	case "phase":
-		return DecodeLine(p, f.AddPhase)
+		return DecodeLine(p, f.addPhase)
 	case "intent":
 		return DecodeLine(p, func(l IntentLine) {
 			delete(f.failing, l.Task)
-			f.NoteTrace(l)
+			f.noteTrace(l)
+			f.sent[l.Task] = sending{first: cmp.Or(f.sent[l.Task].first, f.ProcessCount), last: f.ProcessCount}
 			f.Open[l.Task], f.Args[l.Task] = l, l.Args
 			f.notePhase(l.Task, l.Phase)
 			f.noteBudget(l.budgetDuring(), l.At)
@@ -153,21 +166,21 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "done":
 		return DecodeLine(p, func(l DoneLine) {
 			f.Attempts = append(f.Attempts, Attempt{Done: &l, intent: f.Open[l.Task]})
-			f.NoteMembersChange(l.Task, l.Members)
+			f.noteMembersChange(l.Task, l.Members)
 			after := l.Budget
 			if begun, ok := f.Open[l.Task]; ok && after == nil {
 				after = &begun.Budget // the task did not change it
 			}
 			f.noteBudget(after, l.At)
-			f.NoteEdits(l)
-			f.AddDone(l)
+			f.noteEdits(l)
+			f.addDone(l)
 		})
 	case "fail":
 		return DecodeLine(p, func(l FailLine) {
 			f.addFailure(l, l.status())
-			f.NoteEdits(l)
-			f.NoteTrace(l)
-			f.NoteMembersChange(l.Task, l.Members)
+			f.noteEdits(l)
+			f.noteTrace(l)
+			f.noteMembersChange(l.Task, l.Members)
 			if l.Effect == EffectNone {
 				// Since an earlier process began it, more than this may have changed.
 				if begun, ok := f.Open[l.Task]; ok && !begun.At.Before(f.processBegan()) {
@@ -179,17 +192,17 @@ func (f *State) AddLine(p json.RawMessage) error {
 			}
 		})
 	case "edit":
-		return DecodeLine(p, func(l EditLine) { f.NoteEdits(l) })
+		return DecodeLine(p, func(l EditLine) { f.noteEdits(l) })
 	case "hook":
 		return DecodeLine(p, f.addPair)
 	case "back":
-		return DecodeLine(p, f.AddWayBack)
+		return DecodeLine(p, f.addWayBack)
 	case "gone":
-		return DecodeLine(p, f.MarkLost)
+		return DecodeLine(p, f.markLost)
 	case "cluster":
 		return DecodeLine(p, func(l ClusterLine) {
-			f.SetFoundMembers(l.MembersLine)
-			f.SetExpectedMembers(&l.MembersLine)
+			f.setFoundMembers(l.MembersLine)
+			f.setExpectedMembers(&l.MembersLine)
 		})
 	case "found":
 		return DecodeLine(p, func(l FoundLine) { f.Began = l.Cluster })
@@ -203,7 +216,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "override":
 		return DecodeLine(p, f.addOverride)
 	case "contacts":
-		return DecodeLine(p, f.AddContacts)
+		return DecodeLine(p, f.addContacts)
 	case "spare":
 		return DecodeLine(p, func(l SpareLine) { f.noteBudget(&l.Budget, l.At) })
 	case "stop":
@@ -231,13 +244,13 @@ func DecodeLine[L any](p json.RawMessage, f func(L)) error {
 	return nil
 }
 
-// AddDone makes a task count as done.
-func (f *State) AddDone(l DoneLine) {
+// addDone makes a task count as done.
+func (f *State) addDone(l DoneLine) {
 	delete(f.Open, l.Task)
 	if _, ok := f.Done[l.Task]; !ok {
 		f.Order = append(f.Order, l.Task)
 	}
-	f.Done[l.Task] = l
+	f.Done[l.Task], f.doneBy[l.Task] = l, f.ProcessCount
 	f.notePhase(l.Task, l.Phase)
 }
 
@@ -248,8 +261,8 @@ func (f *State) notePhase(address, name string) {
 	}
 }
 
-// AddPhase notes a new state of a phase, and what follows from it for its tasks.
-func (f *State) AddPhase(l PhaseLine) {
+// addPhase notes a new state of a phase, and what follows from it for its tasks.
+func (f *State) addPhase(l PhaseLine) {
 	before := f.Phases[l.Key]
 	f.Phases[l.Key] = l
 	f.notePhase(l.Key, l.Name)
@@ -260,8 +273,8 @@ func (f *State) AddPhase(l PhaseLine) {
 	f.changeState(l, before)
 }
 
-// DeleteTasks deletes the addresses that belong to these tasks, and returns them.
-func DeleteTasks[V any](m map[string]V, tasks []string) (deleted map[string]V) {
+// deleteTasks deletes the addresses that belong to these tasks, and returns them.
+func deleteTasks[V any](m map[string]V, tasks []string) (deleted map[string]V) {
 	deleted = map[string]V{}
 	for address, v := range m {
 		if evaluate.BelongsTo(address, tasks) {
@@ -310,8 +323,8 @@ func (f *State) IsLost(task string) bool {
 	return hasTask(f.gone, task)
 }
 
-// MarkLost makes the tasks count as not run.
-func (f *State) MarkLost(l GoneLine) {
+// markLost makes the tasks count as not run.
+func (f *State) markLost(l GoneLine) {
 	for _, address := range l.Tasks {
 		delete(f.Done, address)
 		f.gone[address] = true

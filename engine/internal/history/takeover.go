@@ -75,11 +75,11 @@ func (r *Record) addTakeover() {
 
 // WhyAbortOnlyCloses returns the warning of an abort that must run no rescue and always tasks, because they would undo
 // the work of another run. It returns nil for an ordinary abort.
-func (f *State) WhyAbortOnlyCloses(stateDir string) *engine.Diagnostic {
-	if f.TakenOverBy != nil {
+func (f *State) WhyAbortOnlyCloses(stateDir string, takenOverBy *Takeover) *engine.Diagnostic {
+	if takenOverBy != nil {
 		return &engine.Diagnostic{
 			Severity: engine.Warning, Code: outcome.CodeRemains, Summary: "This run was taken over",
-			Detail: "This run " + f.TakenOverBy.String() + ". So the abort undoes nothing: it only runs the open after tasks of hooks, and closes this run. " +
+			Detail: "This run " + takenOverBy.String() + ". So the abort undoes nothing: it only runs the open after tasks of hooks, and closes this run. " +
 				"If you have added rescue or always tasks of your own, check whether you need to do their work manually.",
 		}
 	}

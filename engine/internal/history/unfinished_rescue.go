@@ -33,7 +33,7 @@ func (f *State) changeState(l, before PhaseLine) {
 		f.restorePhase(l.Key)
 	case l.State == PhaseBegun:
 		previous := f.Failed[l.Key]
-		previous.traces = DeleteTasks(f.traces, before.Tasks)
+		previous.traces = deleteTasks(f.traces, before.Tasks)
 		f.previous[l.Key] = previous
 		delete(f.Failed, l.Key)
 	case l.State == PhaseFailed && before.State == PhaseBegun: // the attempt is withdrawn
@@ -52,15 +52,15 @@ func (f *State) changeState(l, before PhaseLine) {
 // again. A task that has added a member stays done if rescue did not remove that member.
 func (f *State) forgetPhase(l PhaseLine) {
 	still := f.MembersAddedBy(l.Tasks)
-	past := failedPhase{done: DeleteTasks(f.Done, l.Tasks), loops: DeleteTasks(f.Loops, l.Tasks)}
+	past := failedPhase{done: deleteTasks(f.Done, l.Tasks), loops: deleteTasks(f.Loops, l.Tasks)}
 	past.order = lists.Filter(f.Order, func(address string) bool { return evaluate.BelongsTo(address, l.Tasks) })
 	f.Order = lists.Filter(f.Order, func(address string) bool {
 		_, stays := still[address]
 		return stays || !evaluate.BelongsTo(address, l.Tasks)
 	})
 	f.rememberTouchedLoops(past.loops)
-	DeleteTasks(f.Answers, l.Tasks)
-	DeleteTasks(f.Phases, l.Tasks)
+	deleteTasks(f.Answers, l.Tasks)
+	deleteTasks(f.Phases, l.Tasks)
 	for address := range still {
 		if d, ok := past.done[address]; ok {
 			f.Done[address] = d

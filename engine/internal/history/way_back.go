@@ -39,21 +39,21 @@ func (l WayBackLine) IsUnfinished() bool {
 	return l.State == WayBackBegun || l.State == WayBackCommitted
 }
 
-// AddWayBack notes a new state of the way back.
-func (f *State) AddWayBack(l WayBackLine) {
+// addWayBack notes a new state of the way back.
+func (f *State) addWayBack(l WayBackLine) {
 	f.WayBack = l
 	if l.State != WayBackUnused {
 		return
 	}
 	tasks := []string{l.Task}
-	DeleteTasks(f.Done, tasks)
-	DeleteTasks(f.Open, tasks)
-	DeleteTasks(f.Loops, tasks)
-	DeleteTasks(f.traces, tasks)
-	DeleteTasks(f.Phases, tasks)
-	DeleteTasks(f.Failed, tasks)
-	DeleteTasks(f.earlier, tasks)
-	DeleteTasks(f.Answers, tasks)
+	deleteTasks(f.Done, tasks)
+	deleteTasks(f.Open, tasks)
+	deleteTasks(f.Loops, tasks)
+	deleteTasks(f.traces, tasks)
+	deleteTasks(f.Phases, tasks)
+	deleteTasks(f.Failed, tasks)
+	deleteTasks(f.earlier, tasks)
+	deleteTasks(f.Answers, tasks)
 	f.Order = slices.DeleteFunc(f.Order, func(address string) bool { return evaluate.BelongsTo(address, tasks) })
 }
 

@@ -93,10 +93,13 @@ func (m *planner) hasSilenceEnded(ctx context.Context) bool {
 	})
 }
 
-// MakeRest plans the rest of a past run: its resume or, with closes, its abort. It changes past as the run would.
-func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.State, closes bool) (*Plan, error) {
+// MakeRest plans the rest of a past run: its resume or, with closes, its abort. It applies to past the lines that the run would write.
+func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.State, takenOverBy *history.Takeover, closes bool) (*Plan, error) {
+	if err := past.Apply(history.IncarnationLine{T: "incarnation"}); err != nil {
+		return nil, err
+	}
 	m := newPlanner(p, env)
-	m.resumed = &pastRun{past: past, dead: map[string]error{}, closes: closes}
+	m.resumed = &pastRun{past: past, takenOverBy: takenOverBy, dead: map[string]error{}, closes: closes}
 	return m.make(ctx, p)
 }
 
@@ -134,7 +137,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	err := errClosed // of a run that has ended, only hooks are left
 	var onlyCloses *engine.Diagnostic
 	if m.isAbort() {
-		onlyCloses = m.resumed.past.WhyAbortOnlyCloses(m.env.StateDir)
+		onlyCloses = m.resumed.past.WhyAbortOnlyCloses(m.env.StateDir, m.resumed.takenOverBy)
 	}
 	if onlyCloses != nil {
 		m.plan.Notes = append(m.plan.Notes, *onlyCloses)

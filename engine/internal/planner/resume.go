@@ -17,8 +17,9 @@ import (
 
 // pastRun is an earlier run, for the plan of its resume or abort.
 type pastRun struct {
-	past *history.State
-	dead map[string]error // hosts that did not answer, by name; "" is the cluster
+	past        *history.State
+	takenOverBy *history.Takeover
+	dead        map[string]error // hosts that did not answer, by name; "" is the cluster
 	// closes: the run is closed by an abort, and not resumed.
 	closes bool
 	// doubtful has the tasks that would fail in the present state, with their losses.
@@ -147,7 +148,7 @@ func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, k
 		return nil
 	}
 	if f.Phases[key].State == history.PhaseFailed {
-		f.AddPhase(history.PhaseLine{Key: key, Name: ph.Name, State: history.PhaseRescuing})
+		_ = f.Apply(history.PhaseLine{T: "phase", Key: key, Name: ph.Name, State: history.PhaseRescuing})
 	}
 	w.addPhaseHeading(ph)
 	number := w.number
@@ -158,10 +159,7 @@ func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, k
 	w.number = number
 	again := history.PhaseLine{Key: key, Name: ph.Name, State: history.PhaseFailed, Tasks: evaluate.ListRepeated(ph, w.prefix)}
 	again.Remembers = evaluate.ListRemembered(ph, w.prefix)
-	f.AddPhase(again)
-	delete(f.Failed, key)
-	history.DeleteTasks(f.Open, again.Tasks)
-	history.DeleteTasks(f.Done, again.Tasks)
+	f.AssumeRescued(again)
 	return nil
 }
 

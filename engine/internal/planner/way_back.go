@@ -34,7 +34,7 @@ func (w *planWalk) planPhaseOrWayBack(ctx context.Context, i int, s *engine.Scop
 	}
 	past := w.resumed.past
 	if past.IsWayBackOutdated(&w.world.Cluster) {
-		past.AddWayBack(history.WayBackLine{Task: past.WayBack.Task, State: history.WayBackUnused})
+		_ = past.Apply(history.WayBackLine{T: "back", Task: past.WayBack.Task, State: history.WayBackUnused})
 	}
 	switch {
 	case past.WayBack.State == history.WayBackDone:
@@ -48,7 +48,7 @@ func (w *planWalk) planPhaseOrWayBack(ctx context.Context, i int, s *engine.Scop
 	if !isAborted || !isCovered {
 		return err
 	}
-	past.AddWayBack(history.WayBackLine{Task: address, State: history.WayBackUnused})
+	_ = past.Apply(history.WayBackLine{T: "back", Task: address, State: history.WayBackUnused})
 	return cmp.Or(w.planWayBack(ctx, t, w.program.Phases[first], s), errClosed)
 }
 
