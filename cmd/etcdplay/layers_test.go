@@ -71,7 +71,8 @@ var layers = []layer{
 	{path: "engine/internal/managed", ours: []string{"engine", "engine/conn"}},
 	{path: "engine/internal/history", ours: append(andContract("evaluate", "managed", "outcome"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/lease", ours: append(andContract("evaluate", "history", "outcome"), "engine/journal"), others: engineLibraries},
-	{path: "engine/internal/planner", ours: append(andContract("evaluate", "history", "managed", "observe", "outcome"), "engine/etcdflags"), others: engineLibraries},
+	{path: "engine/internal/next", ours: []string{"engine", "engine/internal/evaluate", "engine/internal/history", "engine/internal/outcome", "engine/world"}, others: engineLibraries}, // it reaches no host
+	{path: "engine/internal/planner", ours: append(andContract("evaluate", "history", "managed", "next", "observe", "outcome"), "engine/etcdflags"), others: engineLibraries},
 	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "managed", "outcome", "planner"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/redact", ours: andContract("outcome", "planner"), others: engineLibraries},
 	{path: "engine/internal"}, // a new package there needs a row of its own

@@ -12,8 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
-	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // ErrCleanupSkipped says that Abort has closed the run without some of its rescue and always tasks.
@@ -27,24 +27,13 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if o != nil {
 		return *o
 	}
-	m.aborting = true
 	defer m.suspensions.startWatching()()
 	m.emit(Event{Kind: RunStart, Message: p.Name})
-	w := runWalk{runner: m, program: p}
-	var hooksErr error // the run is closed all the same
-	onlyCloses := m.state.WhyAbortOnlyCloses(opts.StateDir, m.takenOverBy)
-	err := m.surveyAtStart(ctx)
-	if err == nil {
-		err = errAborted
-		if onlyCloses == nil {
-			err = w.runPhases(ctx, evaluate.NewScope(r.Identity))
-			m.noteForgottenCleanup()
-		}
-		hooksErr = m.endHooks(ctx, err)
-	}
-	if !errors.Is(err, errAborted) && !w.closeDespite(ctx, err) {
+	hooksErr, err := m.cleanUpForAbort(ctx) // after an error of a hook, the run is closed all the same
+	if err != nil {
 		return m.finish(nil, err)
 	}
+	onlyCloses := m.start.Action == next.OnlyClose
 	m.endNote(ctx, string(RunAborted))
 	now := m.env.now()
 	exposed := m.exposure.End(now)
@@ -64,18 +53,18 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	}
 	out.Outputs = m.findLiveIdentity(ctx)
 	d := m.remainingWork()
-	if onlyCloses != nil {
-		d = *onlyCloses
+	if onlyCloses {
+		d = m.start.Warning()
 	}
 	if m.state.WayBack.State == history.WayBackDone {
 		m.emit(Event{Kind: Finding, Message: "The run was rolled back and is closed. " + advice.Inline("report", r.Identity.ID) + " lists each change that it has made."})
-	} else if len(d.Notes) > 0 || onlyCloses != nil {
+	} else if len(d.Notes) > 0 || onlyCloses {
 		m.warn(d)
 	}
 	m.reportParked()
 	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: noQuorum, Blind: m.exposure.Blind, Failure: out.Failure}
-	if end.Failure == nil && len(m.owing) > 0 { // the status stays: it says that the run is closed
-		end.Failure = &Failure{Cause: "the run is closed, but its rescue tasks did not finish", Owing: m.owing}
+	if owing := m.state.ListFailedCleanup(); end.Failure == nil && len(owing) > 0 { // the status stays: it says that the run is closed
+		end.Failure = &Failure{Cause: "the run is closed, but its rescue tasks did not finish", Owing: owing}
 	}
 	if errors.Is(out.Err, ErrCleanupSkipped) {
 		end.Diagnostics = engine.Diagnostics{{Severity: engine.Error, Code: outcome.CodeEffect, Summary: "Cleanup skipped", Detail: out.Failure.Cause}}
@@ -86,20 +75,56 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	return out
 }
 
+// cleanUpForAbort walks to where the run has stopped, runs the cleanup there, and ends the hooks. It returns an err if
+// the run stays open.
+func (r *runner) cleanUpForAbort(ctx context.Context) (hooksErr, err error) {
+	w := &runWalk{runner: r, program: r.program}
+	err = r.surveyAtStart(ctx)
+	hasBegun := err == nil
+	switch {
+	case !hasBegun:
+	case r.start.Action == next.OnlyClose:
+		err = errAborted
+	default:
+		err = w.runPhases(ctx, evaluate.NewScope(r.env.Identity))
+		r.noteForgottenCleanup()
+	}
+	d := next.EndAbort(r.state, r.causeOf(ctx, err))
+	switch {
+	case d.Action == next.GiveUp:
+		w.giveUpCleanup(d.Reason, err)
+		err = errAborted
+	case d.Action == next.Stop && errors.Is(err, errAborted):
+		err = ErrInterrupted
+	}
+	if hasBegun {
+		hooksErr = r.endHooks(ctx, err)
+	}
+	if d.Action == next.StayOpen {
+		r.warn(d.Warning())
+	}
+	if d.Action == next.Stop || d.Action == next.StayOpen {
+		return nil, err
+	}
+	return hooksErr, nil
+}
+
 // remainingWork says what the run has changed and rescue has not undone.
 func (r *runner) remainingWork() engine.Diagnostic {
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Code: CodeRemains, Summary: "Changes remain",
 		Detail: "The run is closed. Its changes stay in place. To continue from there, start a new run.",
 	}
-	d.Notes = r.state.DescribeChanges(r.undone)
+	undone := r.state.ListUndone()
+	skipped, _ := r.state.ListSkippedCleanup()
+	d.Notes = r.state.DescribeChanges(undone)
 	for _, address := range slices.Sorted(maps.Keys(r.state.Open)) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}
-	for _, address := range lists.Without(r.owing, r.skipped...) {
+	for _, address := range r.state.ListFailedCleanup() {
 		d.Notes = append(d.Notes, address+": it failed, and the change that it should undo is still in place")
 	}
-	for _, address := range r.skipped {
+	for _, address := range skipped {
 		d.Notes = append(d.Notes, address+": this cleanup was skipped")
 	}
 	if r.state.Members != nil {
@@ -111,7 +136,7 @@ func (r *runner) remainingWork() engine.Diagnostic {
 			}
 		}
 	}
-	for _, address := range r.undone {
+	for _, address := range undone {
 		d.Notes = append(d.Notes, address+": run now, to clean up")
 	}
 	return d

@@ -261,7 +261,7 @@ func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engi
 func (x *taskRun) asRepeat(state engine.State) history.Repeat {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return history.Repeat{Task: x.t, Address: x.address, Host: x.host, Args: x.plain, State: state, FollowsCleanup: len(x.undone) > 0}
+	return history.Repeat{Task: x.t, Address: x.address, Host: x.host, Args: x.plain, State: state, FollowsCleanup: len(x.state.ListUndone()) > 0}
 }
 
 func (x *taskRun) findRemaining(repeat history.Repeat) (engine.Planned, cty.Value, bool) {

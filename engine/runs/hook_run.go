@@ -64,9 +64,6 @@ func isHooksDue(err error) bool {
 
 func (w *runWalk) inHook() bool { return IsHook(w.prefix) }
 
-// closes reports whether the walk ends where the run had stopped.
-func (w *runWalk) closes() bool { return w.aborting && !w.inHook() && w.back == nil }
-
 // stopped returns the channel that is closed when the operator stops the walk. A hook is always finished.
 func (w *runWalk) stopped() <-chan struct{} {
 	if w.inHook() {

@@ -51,21 +51,16 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	if evaluate.ChangesCluster(p) && r.TakenOverBy == nil {
 		notes = ReadNotes(ctx, p, env)
 	}
-	if err := left.learnTakeover(r, notes, closes); err != nil {
-		return nil, err
-	}
+	left.aborting = closes
+	left.learnOfOthers(r, notes, env.StateDir)
 	if _, err := left.findChanges(accept); err != nil {
 		return nil, err
 	}
 	if err := left.checkAssumedDone(); err != nil {
 		return nil, err
 	}
-	isOpen := left.state.End == nil
-	if isOpen && !closes && left.state.WayBack.State == history.WayBackDone {
-		return nil, refuseAfterWayBack(r.Identity.ID)
-	}
 	env.Identity = r.Identity
-	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.state, left.takenOverBy, closes)
+	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.state, left.outside, closes)
 	if err == nil && env.Approved != nil && !closes {
 		left.scrub.AddPlan(plan)
 		err = planner.RefuseUnapprovedRest(env.Approved, plan, left.state, left.format)

@@ -67,7 +67,7 @@ func (r *runner) listNotes() []Note {
 // keepsNote reports whether this process writes the run's note. The hooks of a run that has ended or was taken over
 // leave the note as it is. The caller holds r.notes.mu.
 func (r *runner) keepsNote() bool {
-	return r.notes.book != nil && r.state.End == nil && r.takenOverBy == nil
+	return r.notes.book != nil && r.state.End == nil && r.outside.TakenOverBy == nil
 }
 
 // leaveNote tells the hosts, before a change, that the run is unfinished and which runs it takes over. Only news
@@ -143,7 +143,7 @@ func (r *runner) leavesNoChange() bool {
 	})
 	b := r.world.Cluster.Budget()
 	isAsBefore := b.Voters == len(own.Voters) && b.Healthy == b.Voters && b.Learners == 0
-	isRescueComplete := len(r.owing)+len(r.skipped)+len(r.spared) == 0 && !r.state.IsRescuing()
+	isRescueComplete := len(r.state.ListFailedCleanup())+len(r.state.ListSpared()) == 0 && !r.state.IsRescuing()
 	return !hasChanged || (!mayRemain && isRescueComplete && isAsBefore)
 }
 

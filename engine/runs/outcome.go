@@ -91,7 +91,7 @@ func (r *runner) preferLostLease(err error) error {
 
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
-	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.undone, Owing: r.owing, IsDown: r.isDown}
+	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.state.ListUndone(), Owing: r.state.ListFailedCleanup(), IsDown: r.isDown}
 	f.Earlier = r.state.ListEarlierChanges()
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
@@ -109,8 +109,8 @@ func (r *runner) newFailure(err error) *Failure {
 		}
 	}
 	f.GoOn = event.ChooseGoOn(r.env.Identity.ID, advised)
-	if len(r.spared) > 0 {
-		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
+	if f.Spared = r.state.ListSpared(); len(f.Spared) > 0 {
+		f.GoOn = advice.Command("abort", r.env.Identity.ID)
 	}
 	r.adviseOnWayBack(f)
 	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {

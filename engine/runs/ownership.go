@@ -112,8 +112,6 @@ func (x *taskRun) skipForeignMember(member, host string) error {
 // spare reports why a task of rescue or always is skipped, and returns errAnotherRun.
 func (x *taskRun) spare(why string) error {
 	x.emit(x.newEvent(Finding, func(e *Event) { e.Message = x.address + " is skipped: " + why }))
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.spared = append(x.spared, x.address)
+	x.noteCleanup(history.CleanupLine{Task: x.address, Fate: history.CleanupSpared})
 	return errAnotherRun
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -55,7 +56,7 @@ func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
 	}
 	quiet := x.env
 	quiet.Looking = nil
-	rest, err := planner.MakeRest(ctx, x.runner.program, quiet.forPlan(), copied, nil, false)
+	rest, err := planner.MakeRest(ctx, x.runner.program, quiet.forPlan(), copied, next.Others{}, false)
 	if err != nil {
 		return nil, err
 	}

@@ -41,37 +41,32 @@ var (
 	errConflict = outcome.Errorf(ErrDrift, "somebody else changed the same thing")
 )
 
-// takeRecorded takes the task's results from the journal. again is true if they have to be
-// read again, because they are volatile and a later task needs them.
-func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.Value, again bool, err error) {
+// checkRecorded returns the line of a finished round, if it fits the task.
+func (x *taskRun) checkRecorded() (history.DoneLine, error) {
+	l, _ := x.lastDone(x.address)
 	if l.Type != x.t.Type.Name {
-		return cty.NilVal, false, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task used to be of type %s", l.Type)
+		return l, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task used to be of type %s", l.Type)
 	}
-	if err := x.checkArguments(); err != nil {
-		return cty.NilVal, false, err
-	}
-	v, err = l.Results.Decode()
+	return l, x.checkArguments()
+}
+
+// takeRecorded takes the results of a finished round from the journal.
+func (x *taskRun) takeRecorded(ctx context.Context) (cty.Value, error) {
+	l, err := x.checkRecorded()
 	if err != nil {
-		return cty.NilVal, false, outcome.Errorf(ErrState, "results of %s: %w", x.address, err)
+		return cty.NilVal, err
 	}
-	if !l.HasResults() {
-		return evaluate.NullResults(x.t, l.Status), false, nil
-	}
-	if v, err = history.ConvertDone(x.t, l, v); err != nil {
-		return cty.NilVal, false, err
-	}
-	if readState(x.runner, func(s *history.State) bool {
-		return x.t.Type.Effect == engine.Read && s.IsOutdated(x.t, x.runWalk.program, x.prefix, x.aborting) && s.IsStillNeeded(x.runWalk.program, x.prefix, x.t)
-	}) {
-		return cty.NilVal, true, nil
+	v, err := l.ResultsFor(x.t)
+	if err != nil || !l.HasResults() {
+		return v, err
 	}
 	v, err = x.recoverResults(ctx, l, v)
 	if err != nil || x.runsAgain {
-		return v, false, err
+		return v, err
 	}
 	x.how, x.host, x.effect = Recorded, l.Host, l.Effect
 	if !x.firstReport() {
-		return v, false, nil
+		return v, nil
 	}
 	x.emit(x.newEvent(TaskEnd, func(e *Event) {
 		e.Status, e.How, e.Changed, e.Elapsed = OK, Recorded, l.Changed, l.Elapsed
@@ -79,7 +74,7 @@ func (x *taskRun) takeRecorded(ctx context.Context, l history.DoneLine) (v cty.V
 			e.Status, e.How, e.Message = Failed, Ignored, l.Message
 		}
 	}))
-	return v, false, nil
+	return v, nil
 }
 
 // checkArguments compares the arguments of a finished change with those that it has now,
@@ -171,6 +166,9 @@ func (x *taskRun) readWith(ctx context.Context, read func(context.Context, engin
 
 // readAgain repeats a finished read.
 func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
+	if _, err := x.checkRecorded(); err != nil {
+		return cty.NilVal, err
+	}
 	v, err := x.readWith(ctx, func(ctx context.Context, look engine.Look) (cty.Value, error) {
 		if !x.closes() { // what it reads may be the effect of a task before it
 			if err := x.checkEffects(ctx, look); err != nil {
@@ -243,13 +241,6 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.In
 		effect = history.EffectPartial
 	}
 	return cty.NilVal, false, x.recordFailure(effect, errors.New("interrupted"), nil)
-}
-
-// HasBegun reports whether an earlier process began the task or one of a playbook that it calls.
-func (r *runner) hasBegun(address string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.HasBegun(address)
 }
 
 // openIntent returns the intent of a task that an earlier process began and that is not

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -25,7 +26,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 	if o != nil {
 		return *o
 	}
-	if m.state.End != nil {
+	if m.start.Action == next.OnlyHooks {
 		return m.finishClosedRun(ctx)
 	}
 	m.losses = slices.Concat(m.state.Head.Losses, opts.Losses)
@@ -38,6 +39,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts ResumeOptions, operation string) (m *runner, release func(), o *Outcome) {
 	m = newRunner(p, env, opts.Stop, opts.Scrub)
 	m.env.Identity, m.acceptDrift = r.Identity, opts.AcceptDrift
+	m.aborting = operation == "abort"
 	over := func(err error) *Outcome { return new(m.notBegun(err)) }
 	if err := r.RefuseCopy(); err != nil && env.Fleet.Mirror == nil {
 		return nil, func() {}, over(err)
@@ -66,7 +68,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if end := m.state.End; end != nil && (operation != "resume" || len(m.state.Pairs.ListLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
-	if err := m.checkNotes(ctx, r, operation == "abort"); err != nil {
+	if err := m.checkNotes(ctx, r, opts.StateDir); err != nil {
 		return nil, release, over(err)
 	}
 	if err := m.checkAssumedDone(); err != nil {
@@ -125,7 +127,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	h, p := r.state.Head, r.program
 	var other []string
 	r.inventoryChanged = h.Inventory != p.Inventory
-	if r.state.End != nil || r.takenOverBy != nil {
+	if r.state.End != nil || r.outside.TakenOverBy != nil {
 		return nil, nil // only hooks are left
 	}
 	if h.Cluster != p.Cluster.Name {

@@ -6,91 +6,68 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // fail ends a phase whose tasks have stopped with err. It runs the cleanup where that is safe.
 func (p *runPhase) fail(ctx context.Context, s *engine.Scope, err error) error {
-	isReplay := p.state.Phases[p.key].State == history.PhaseOK // later phases rely on what it has done
-	if isReplay {
+	found := p.causeOf(ctx, err)
+	cause := decide(p.runWalk, func(w next.Walk) next.Cause { return w.JudgeOpenChanges(p.ph, found) })
+	if cause != found {
+		err = withCause(err, cause)
+	}
+	d := decide(p.runWalk, func(w next.Walk) next.Decision { return w.AfterStop(p.ph, cause, p.triedOpen) })
+	switch d.Action {
+	case next.CleanUp:
+		return cmp.Or(p.rescue(ctx, s, err), err)
+	case next.LeaveCleanup:
+		if p.aborting {
+			p.noteSkipped(d.Reason, p.listCleanup(p.ph, s)...)
+		}
+	case next.Postpone:
+		p.warn(d.Warning())
+	case next.Withdraw:
 		p.emitEnd(outcome.StatusOf(err))
+		return cmp.Or(p.withdraw(), err)
+	}
+	p.emitEnd(outcome.StatusOf(err))
+	return err
+}
+
+// rescue runs the cleanup of a phase whose tasks have stopped with cause. A task that fails is no error of it.
+func (p *runPhase) rescue(ctx context.Context, s *engine.Scope, cause error) error {
+	if err := p.recordState(history.PhaseRescuing, cause); err != nil {
 		return err
 	}
-	err = p.judgeOpenCommands(err)
-	if !p.mayCleanUp(ctx, err) || p.postponeCleanup(err) {
-		p.noteSkippedCleanup(s)
-		p.emitEnd(outcome.StatusOf(err))
+	if _, err := p.cleanUp(ctx, s, cause); err != nil {
 		return err
-	}
-	if p.isWithdrawn() {
-		p.emitEnd(outcome.StatusOf(err))
-		return cmp.Or(p.recordState(history.PhaseFailed, p.owedFor), err)
-	}
-	if serr := p.recordState(history.PhaseRescuing, err); serr != nil {
-		return serr
-	}
-	if _, cerr := p.cleanUp(ctx, s, err); cerr != nil {
-		return cerr
 	}
 	staysDone := slices.ContainsFunc(p.ph.Tasks, func(t *engine.Task) bool { return t.StaysDone })
-	if (p.closes() && len(p.undone) == 0) || staysDone {
+	hasUndone := len(readState(p.runner, (*history.State).ListUndone)) > 0
+	if (p.closes() && !hasUndone) || staysDone {
 		p.emitEnd(Failed) // nothing was taken back
 	} else {
 		p.emitEnd(Rescued)
 	}
-	return err
+	return nil
 }
 
-// mayCleanUp reports whether rescue and always run after err. They do not if the journal
-// cannot be written, if the operator said to stop at once, or if it is not known whether the
-// last task took effect: without that knowledge they could do harm. After Ctrl-C, neither does a
-// rescue that only reads: it takes nothing back, and a resume would repeat the phase's changes.
-func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
-	if errors.Is(err, ErrInterrupted) && len(p.ph.Always) == 0 && !slices.ContainsFunc(p.ph.Rescue, evaluate.TaskMayChange) {
-		return false
-	}
-	if !p.hasCleanup() || ctx.Err() != nil {
-		return false
-	}
-	if errors.Is(err, ErrState) || errors.Is(err, errPaused) || p.lostLease(ctx, err) {
-		return false
-	}
-	effectUnknown := errors.Is(err, ErrUnknownEffect) || errors.Is(err, errConflict)
-	hasDrifted := errors.Is(err, errOtherPlaybook) || driftFindings(err) != nil
-	return !effectUnknown && !hasDrifted
+// withdraw records that the phase is back at the failure before its present attempt.
+func (p *runPhase) withdraw() error {
+	failure := readState(p.runner, func(s *history.State) history.PhaseLine { return s.WithdrawalOf(p.key) })
+	return p.recordState(history.PhaseFailed, recordedFailure(failure))
 }
 
-// postponeCleanup warns and returns true if a resume has stopped before it came to a change that an earlier process has
-// left open, in the phase or in a playbook that it calls. An abort cleans up all the same, since it is the last
-// chance; see judgeOpenCommands.
-func (p *runPhase) postponeCleanup(err error) bool {
-	unchecked := lists.Filter(p.state.ListLeftOpen(), func(address string) bool {
-		wasTried := slices.Contains(p.triedOpen, address) && !errors.Is(err, ErrInterrupted)
-		return !wasTried && evaluate.BelongsTo(address, p.listAddresses()) && p.state.MayBeRunning(address)
-	})
-	if p.closes() || len(unchecked) == 0 {
-		return false
-	}
-	p.warn(engine.Diagnostic{
-		Severity: engine.Warning, Summary: "Cleanup postponed",
-		Detail: fmt.Sprintf("The cleanup of phase %q was not run, because it is not yet known whether %s took effect. "+
-			"The next resume or abort checks that first.", p.ph.Name, strings.Join(unchecked, ", ")),
-	})
-	return true
-}
-
-// isWithdrawn reports whether the failed attempt has tried no change, and the rescue before it is still unfinished. A
-// rescue with the results of this attempt would find nothing to undo, and the earlier one would be forgotten.
-func (p *runPhase) isWithdrawn() bool {
-	return p.owedFor != nil && !slices.ContainsFunc(p.listAddresses(), p.state.HasTriedChange)
+func recordedFailure(l history.PhaseLine) error {
+	return &taskError{address: l.Task, err: errors.New(l.Message)}
 }
 
 // listAddresses returns the addresses of the phase's tasks, without those of its cleanup.
@@ -104,12 +81,12 @@ func (p *runPhase) completeResults(ctx context.Context, s *engine.Scope) error {
 		_, hasResults := s.Tasks[t.Name]
 		switch {
 		case hasResults:
-		case i < len(p.ph.Tasks) && p.state.WasReached(p.prefix+"task."+t.Name):
+		case i < len(p.ph.Tasks) && readState(p.runner, func(f *history.State) bool { return f.WasReached(p.prefix + "task." + t.Name) }):
 			if err := p.restoreResults(ctx, t, s); err != nil {
 				return err
 			}
 		default:
-			s.Tasks[t.Name] = p.state.UnreachedResults(p.prefix, t)
+			s.Tasks[t.Name] = readState(p.runner, func(f *history.State) cty.Value { return f.UnreachedResults(p.prefix, t) })
 		}
 	}
 	return nil
@@ -145,7 +122,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 			return nil, fmt.Errorf("%w: %w", ErrInterrupted, ctx.Err())
 		case err != nil && evaluate.TaskMayChange(t):
 			p.incomplete = true
-			p.owing = append(p.owing, p.prefix+"task."+t.Name)
+			p.noteFailedCleanup(p.prefix + "task." + t.Name)
 			p.noteUnevaluated(t, err)
 			if slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID }) {
 				stuck = cmp.Or(stuck, err)
@@ -155,22 +132,24 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 	if p.back != nil {
 		p.back.isRescued = !p.incomplete
 	}
-	if p.incomplete {
-		p.owedFor = cause
-	}
 	return stuck, p.recordState(history.PhaseFailed, cause)
 }
 
 // finishRescue runs the remaining rescue and always tasks of a phase.
 func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
+	failure := readState(p.runner, func(s *history.State) history.PhaseLine { return s.Phases[p.key] })
+	cause := recordedFailure(failure)
+	if failure.State == history.PhaseFailed {
+		if err := p.recordState(history.PhaseRescuing, cause); err != nil {
+			return err
+		}
+	}
 	p.emitStart()
-	l := p.state.Phases[p.key]
 	for _, t := range p.ph.Tasks {
 		if err := p.restoreResults(ctx, t, s); err != nil {
 			return err
 		}
 	}
-	cause := &taskError{address: l.Task, err: errors.New(l.Message)}
 	stuck, err := p.cleanUp(ctx, s, cause)
 	if err != nil {
 		return err
@@ -182,12 +161,6 @@ func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
 	return p.rescueBlocker(stuck)
 }
 
-// reopenRescue records that the rescue of a failed phase continues.
-func (p *runPhase) reopenRescue() error {
-	l := p.state.Phases[p.key]
-	return p.recordState(history.PhaseRescuing, &taskError{address: l.Task, err: errors.New(l.Message)})
-}
-
 // rescueBlocker returns the error of a phase that cannot begin again, because a member that
 // it has added could still not be removed; nil if it can. stuck is the error of a rescue task
 // that should have changed a member.
@@ -195,6 +168,8 @@ func (p *runPhase) rescueBlocker(stuck error) error {
 	if stuck == nil || p.closes() {
 		return nil
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if len(p.state.MembersAddedBy(p.listAddresses())) == 0 {
 		return nil
 	}

@@ -224,11 +224,6 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 	if err := x.recordDone(results, OK, after, advance); err != nil {
 		return cty.NilVal, err
 	}
-	if x.changed && x.place != engine.InPhase && x.scope.Error != cty.NilVal {
-		x.mu.Lock()
-		x.undone = append(x.undone, x.address)
-		x.mu.Unlock()
-	}
 	x.emitDone(before, after)
 	return results, nil
 }

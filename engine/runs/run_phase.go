@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -32,20 +33,13 @@ func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
 	if w.aborting {
 		defer w.noteIdentity(s)
 	}
-	_, firstUndone := evaluate.FindWayBack(w.program)
 	for i, ph := range w.program.Phases {
-		if i == firstUndone {
-			if err := w.resumeWayBack(ctx, s); err != nil {
-				return err
-			}
+		if err := w.beforePhase(ctx, ph, s); err != nil {
+			return err
 		}
 		p := &runPhase{runWalk: w, ph: ph, key: w.phaseKey(i), effects: newPhaseEffects()}
-		err := p.run(ctx, s)
-		if err != nil && i >= firstUndone && w.mayGoBack(ctx, err) {
-			return w.goBack(ctx, s, err)
-		}
-		if err != nil {
-			return err
+		if err := p.run(ctx, s); err != nil {
+			return w.afterPhase(ctx, ph, s, err)
 		}
 	}
 	if w.closes() {
@@ -80,44 +74,34 @@ type runPhase struct {
 	key   string
 	shown bool
 
-	incomplete bool  // a change of the rescue that is running has failed
-	owedFor    error // the failure whose rescue this process could not finish before the phase began again
+	incomplete bool // a change of the rescue that is running has failed
 
 	effects phaseEffects
 }
-
-// hasCleanup reports whether the phase has rescue or always tasks, and so begins again after
-// a failure.
-func (p *runPhase) hasCleanup() bool { return len(p.ph.Rescue)+len(p.ph.Always) > 0 }
 
 func (p *runPhase) allTasks() []*engine.Task {
 	return slices.Concat(p.ph.Tasks, p.ph.Rescue, p.ph.Always)
 }
 
+// run carries out the decisions of package next about the phase. planner/phase.go shows the same decisions.
 func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
-	owes := p.state.HasUnfinishedRescue(p.ph, p.prefix, p.key)
-	if state := p.state.Phases[p.key].State; p.closes() && !owes && (state == "" || state == history.PhaseFailed) {
-		return errAborted
-	} else if owes && state == history.PhaseFailed {
-		if err := p.reopenRescue(); err != nil {
-			return err
-		}
-	}
-	state := p.state.Phases[p.key].State
-	if skip, err := p.checkWhen(s); err != nil || skip {
+	d, err := p.finishEarlierAttempt(ctx, s)
+	if err != nil {
 		return err
 	}
-	if state == history.PhaseRescuing {
-		// The process died during the rescue, or could not complete it. The rescue is
-		// finished first; then the phase begins again.
-		if err := p.finishRescue(ctx, s); err != nil {
+	switch d.Action {
+	case next.Close:
+		return errAborted
+	case next.Skip:
+		p.skip(s)
+		return nil
+	case next.Begin:
+		isSkipped, err := p.checkWhen(s)
+		if err != nil || isSkipped {
 			return err
 		}
-		if p.closes() {
-			return errAborted
-		}
 	}
-	if state != history.PhaseOK && state != history.PhaseBegun {
+	if d.Action == next.Begin || d.Action == next.BeginAgain {
 		if err := p.recordState(history.PhaseBegun, nil); err != nil {
 			return err
 		}
@@ -125,48 +109,63 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 	if err := p.advanceWayBack(); err != nil {
 		return err
 	}
-	err := p.runTasks(ctx, s)
-	if err == nil {
-		err = p.runAlways(ctx, s)
-		if err == nil && state != history.PhaseOK {
-			err = p.recordState(history.PhaseOK, nil)
-		}
-		p.emitEnd(outcome.StatusOf(err))
-		return err
+	if err := p.runTasks(ctx, s); err != nil {
+		return p.fail(ctx, s, err)
 	}
-	return p.fail(ctx, s, err)
+	err = p.runAlways(ctx, s)
+	if err == nil && d.Action != next.Replay {
+		err = p.recordState(history.PhaseOK, nil)
+	}
+	p.emitEnd(outcome.StatusOf(err))
+	return err
 }
 
-// checkWhen decides whether the phase is skipped. An earlier process's decision is kept.
-func (p *runPhase) checkWhen(s *engine.Scope) (bool, error) {
+// finishEarlierAttempt does what is left of a failed attempt of the phase, and returns the decision that follows.
+func (p *runPhase) finishEarlierAttempt(ctx context.Context, s *engine.Scope) (next.Decision, error) {
+	enter := func(w next.Walk) next.Decision { return w.Phase(p.ph) }
+	d := decide(p.runWalk, enter)
+	if d.Action == next.Withdraw {
+		if err := p.withdraw(); err != nil {
+			return d, err
+		}
+		d = decide(p.runWalk, enter)
+	}
+	if d.Action != next.FinishRescue {
+		return d, nil
+	}
+	err := p.finishRescue(ctx, s)
+	return decide(p.runWalk, next.Walk.AfterRescue), err
+}
+
+// checkWhen skips the phase if its condition is false.
+func (p *runPhase) checkWhen(s *engine.Scope) (isSkipped bool, err error) {
 	if p.ph.When == nil {
 		return false, nil
 	}
-	state := p.state.Phases[p.key].State
-	skip := state == history.PhaseSkipped
-	if state == "" || state == history.PhaseFailed {
-		v, ds := p.ph.When.Eval(s)
-		if ds.HasErrors() {
-			return false, ds
-		}
-		b, known := evaluate.Bool(v)
-		if !known {
-			return false, p.explainUnknown(fmt.Sprintf("the condition of phase %q", p.ph.Name), p.ph.When)
-		}
-		if skip = !b; skip {
-			if err := p.recordState(history.PhaseSkipped, nil); err != nil {
-				return false, err
-			}
-		}
+	v, ds := p.ph.When.Eval(s)
+	if ds.HasErrors() {
+		return false, ds
 	}
-	if skip {
-		for _, t := range p.allTasks() {
-			s.Tasks[t.Name] = evaluate.SkippedResults(t)
-		}
-		p.emitStart()
-		p.emitEnd(Skipped)
+	holds, known := evaluate.Bool(v)
+	switch {
+	case !known:
+		return false, p.explainUnknown(fmt.Sprintf("the condition of phase %q", p.ph.Name), p.ph.When)
+	case holds:
+		return false, nil
 	}
-	return skip, nil
+	if err := p.recordState(history.PhaseSkipped, nil); err != nil {
+		return false, err
+	}
+	p.skip(s)
+	return true, nil
+}
+
+func (p *runPhase) skip(s *engine.Scope) {
+	for _, t := range p.allTasks() {
+		s.Tasks[t.Name] = evaluate.SkippedResults(t)
+	}
+	p.emitStart()
+	p.emitEnd(Skipped)
 }
 
 // emitStart reports that the phase begins, once.
@@ -215,15 +214,14 @@ func (r *runner) isDone(address string) bool {
 func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for i := 0; i < len(p.ph.Tasks); i++ {
 		t := p.ph.Tasks[i]
-		address := p.prefix + "task." + t.Name
-		if p.closes() && p.state.HadNoRounds(address) { // its list may have elements by now
+		switch decide(p.runWalk, func(w next.Walk) next.Decision { return w.Task(t) }).Action {
+		case next.Skip:
 			s.Tasks[t.Name] = evaluate.SkippedResults(t)
 			continue
-		}
-		if p.closes() && !p.hasBegun(address) {
+		case next.Close:
 			return errAborted
 		}
-		if p.stopping() && !p.state.IsDone(address) {
+		if p.stopping() && !p.isDone(p.prefix+"task."+t.Name) {
 			return ErrInterrupted
 		}
 		p.emitStart()
@@ -242,7 +240,7 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for _, t := range p.ph.Rescue {
 		s.Tasks[t.Name] = evaluate.SkippedResults(t)
 	}
-	if p.closes() && p.state.Phases[p.key].State != history.PhaseOK {
+	if decide(p.runWalk, func(w next.Walk) next.Decision { return w.AfterTasks(p.ph) }).Action == next.Close {
 		return errAborted
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 )
 
 // runRounds runs the rounds, width at a time. After a failure no further one is begun, and
@@ -26,11 +27,11 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.
 		slots <- struct{}{}
 		hasEnded = hasEnded || others.Err() != nil
 		if !hasEnded && place == engine.InPhase {
-			errs[i] = p.refuseToBegin(r.Address)
+			errs[i] = p.refuseToBegin(t, r.Address)
 			hasEnded = errs[i] != nil
 		}
 		// Parallel rounds begin in any order, so an abort may have to settle a round behind one that has not begun.
-		mustSettle := width > 1 && place == engine.InPhase && p.closes() && p.hasBegun(r.Address)
+		mustSettle := width > 1 && place == engine.InPhase && p.closes() && p.decideRound(t, r.Address, place).Action != next.Close
 		if hasEnded && !mustSettle {
 			guarded[i].arrive(engine.ErrOthers)
 			<-slots
@@ -77,16 +78,20 @@ func (p *runPhase) resultsOfOmitted(t *engine.Task, address string) cty.Value {
 }
 
 // refuseToBegin returns the error of a round of a phase that does not begin, because the run is aborted or stopped.
-func (p *runPhase) refuseToBegin(address string) error {
-	switch {
-	case p.isDone(address):
+func (p *runPhase) refuseToBegin(t *engine.Task, address string) error {
+	switch action := p.decideRound(t, address, engine.InPhase).Action; {
+	case action == next.Restore, action == next.ReadAgain:
 		return nil
-	case p.closes() && !p.hasBegun(address):
+	case action == next.Close:
 		return errAborted
 	case p.stopping():
 		return ErrInterrupted
 	}
 	return nil
+}
+
+func (w *runWalk) decideRound(t *engine.Task, address string, place engine.Place) next.Decision {
+	return decide(w, func(w next.Walk) next.Decision { return w.Round(t, address, place) })
 }
 
 // concernsRoundAlone reports whether the other rounds may still be run after err.

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
@@ -143,12 +144,13 @@ func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place
 
 // runRound runs one round, or takes its recorded results.
 func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
-	if l, ok := x.lastDone(x.address); ok {
-		v, again, err := x.takeRecorded(ctx, l)
-		if err != nil || !again {
-			return v, err
-		}
+	switch x.decideRound(x.t, x.address, x.place).Action {
+	case next.Restore:
+		return x.takeRecorded(ctx)
+	case next.ReadAgain:
 		return x.readAgain(ctx)
+	case next.Close:
+		return cty.NilVal, errAborted
 	}
 	v, err := x.runUnfinished(ctx)
 	if _, isOpen := x.openIntent(); !isOpen && !x.isSettled {

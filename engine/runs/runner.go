@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
@@ -37,7 +38,6 @@ type runner struct {
 	dir         string            // of the run
 	acceptDrift bool
 	aborting    bool
-	whySkipped  []string               // sentences about the cleanup that an abort has skipped
 	identities  []map[string]cty.Value // see noteIdentity
 	// changesAccepted: the playbook has changed since the run was begun, and the operator
 	// has accepted that.
@@ -49,7 +49,8 @@ type runner struct {
 	scrub            *Scrubber
 	by               string // who runs this process
 	began            time.Time
-	takenOverBy      *Takeover     // nil unless another run has taken this one over
+	outside          next.Others
+	start            next.Decision // of a resume or an abort
 	losses           []engine.Loss // that the operator has to confirm before the first task
 	skipsHooks       bool
 	hooks            hookRuns
@@ -77,11 +78,7 @@ type runner struct {
 	missed    map[string]bool // by ID, members that are reported as lost
 	down      map[string]bool // hosts whose member a task is stopping; true after that task has failed
 	sent      bool            // an intent was written by this process
-	undone    []string        // tasks of rescue and always that changed something
-	spared    []string        // those that were skipped, because somebody else has added the member
 	triedOpen []string        // open tasks of earlier processes that this one has come to
-	owing     []string        // tasks of rescue and always that should have changed something, and failed
-	skipped   []string        // those that were not run after a failure, because that was not safe
 
 	results  map[string]cty.Value // by address, as this process knows them: with secrets, and unknown where lost
 	outdated []string             // see noteOutdated
@@ -214,7 +211,7 @@ func (r *runner) newEndpoints() []string {
 func (r *runner) surveyAtStart(ctx context.Context) error {
 	r.exposure.Died = r.state.Died
 	r.resurvey(ctx, engine.SkipSilentIfQuorum)
-	if r.takenOverBy != nil {
+	if r.outside.TakenOverBy != nil {
 		return nil // the other run may have changed the members and their machines
 	}
 	if err := r.recordContacts(); err != nil {
@@ -327,6 +324,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	if err == nil {
 		r.reportParked()
 	}
+	r.warnOfDueCleanup(err)
 	if err != nil {
 		o.Failure = r.newFailure(err)
 	} else if len(outs) > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -34,7 +35,7 @@ func (x *taskRun) changesCluster() bool { return x.isChange() && !x.t.Type.Indep
 
 // listTakeovers returns the runs that this change takes over, and whose takeover is not recorded yet.
 func (x *taskRun) listTakeovers(ctx context.Context, look engine.Look) ([]string, error) {
-	if !x.changesCluster() || x.takenOverBy != nil {
+	if !x.changesCluster() || x.outside.TakenOverBy != nil {
 		return nil, nil
 	}
 	notes := x.listNotes()
@@ -160,29 +161,27 @@ func (r *runner) checkTakeovers(ids []string) error {
 	return nil
 }
 
-// learnTakeover sets r.takenOverBy from the notes and from the run's directory. Unless the run is to be closed,
-// a takeover is an error.
-func (r *runner) learnTakeover(record *Record, notes []Note, closes bool) error {
-	id := record.Identity.ID
+// learnOfOthers sets r.outside from the notes and from the state directory.
+func (r *runner) learnOfOthers(record *Record, notes []Note, stateDir string) {
+	if r.aborting {
+		r.outside.RepeatedBy = r.state.FindRepetition(stateDir)
+	}
 	if r.state.Head.Apart {
-		return nil
+		return
 	}
-	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, id), findLaterCopy(record.Dir, notes))
-	r.takenOverBy = by
+	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, record.Identity.ID), findLaterCopy(record.Dir, notes))
+	r.outside.TakenOverBy = by
 	history.RememberTakeover(record.Dir, by)
-	if by == nil || closes || r.state.End != nil { // of a closed run, resume only runs hooks
-		return nil
-	}
-	return outcome.Errorf(ErrDrift, "run %s %s, so it cannot be resumed. Close it with %s, which undoes nothing and runs the open after tasks of its hooks",
-		id, by, advice.Inline("abort", id))
 }
 
-// checkNotes decides under the run lock whether a run may be resumed or, with closes, aborted.
-func (r *runner) checkNotes(ctx context.Context, record *Record, closes bool) error {
-	if err := r.learnTakeover(record, r.listNotes(), closes); err != nil {
+// checkNotes decides under the run lock whether a run may be resumed or aborted, and sets r.start.
+func (r *runner) checkNotes(ctx context.Context, record *Record, stateDir string) error {
+	r.learnOfOthers(record, r.listNotes(), stateDir)
+	r.start = next.Start(r.state, r.aborting, r.outside)
+	if err := r.start.Err(); err != nil {
 		return err
 	}
-	runsOnlyHooks := r.state.End != nil || r.takenOverBy != nil
+	runsOnlyHooks := r.state.End != nil || r.outside.TakenOverBy != nil
 	unread := r.notes.book.WhyUnread()
 	switch {
 	case runsOnlyHooks, r.state.Head.Apart:
@@ -192,7 +191,7 @@ func (r *runner) checkNotes(ctx context.Context, record *Record, closes bool) er
 	case unread != nil:
 		return outcome.Errorf(ErrDrift, "cannot tell whether run %s was taken over, because the run notes cannot be read on any host: %v. "+
 			"Nothing was changed. Fix that error on one host, and try again", record.Identity.ID, unread)
-	case closes:
+	case r.aborting:
 		return nil
 	}
 	return r.checkTakeovers(r.state.Head.TakesOver)

@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 )
 
-// WayBackArgument is the argument that makes a call in a rescue the way back of its playbook. See runs/way_back.go.
+// WayBackArgument is the argument that makes a call in a rescue the way back of its playbook. See next/way_back.go.
 const WayBackArgument = "way_back"
 
 // IsWayBack reports whether the task is the way back of its playbook.

@@ -35,6 +35,7 @@ func (f *State) addFailure(l FailLine, status outcome.Status) {
 	}
 	f.Attempts = append(f.Attempts, a)
 	f.failing[l.Task] = true
+	f.noteFailedAlways(a.intent)
 }
 
 // addFailureOnce adds the failure that ended a phase or a process, unless the attempt has a line
@@ -171,16 +172,4 @@ func (f *State) MayBeRunning(task string) bool {
 		}
 	}
 	return false
-}
-
-// ListFailedAlways returns the addresses of the changes in always blocks whose last attempt has failed.
-func (f *State) ListFailedAlways() (addresses []string) {
-	for _, a := range f.Attempts {
-		if a.Done != nil {
-			addresses = lists.Without(addresses, a.Done.Task)
-		} else if a.intent.Place == engine.InAlways {
-			addresses = lists.AppendNew(addresses, a.intent.Task)
-		}
-	}
-	return addresses
 }

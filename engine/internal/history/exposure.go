@@ -1,9 +1,11 @@
 package history
 
 import (
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -135,4 +137,16 @@ func (f *State) endProcess(last time.Time) {
 		f.addExposure(f.Live.End(last), f.Live.Outage.End(last))
 	}
 	f.Live = Exposure{Died: f.Died}
+}
+
+// LeftOnlyVoterDown reports whether the earlier processes have left a cluster of one down, which served before.
+func (f *State) LeftOnlyVoterDown() bool { return f.leftOnlyVoterDown }
+
+func (f *State) hasStoppedOnlyVoter() bool {
+	known := lists.Filter(f.Budgets, func(b BudgetAt) bool { return b.Known })
+	if !slices.ContainsFunc(known, func(b BudgetAt) bool { return b.Healthy > 0 }) {
+		return false
+	}
+	last := known[len(known)-1]
+	return last.Voters == 1 && last.Healthy == 0
 }

@@ -3,17 +3,11 @@ package history
 import (
 	"slices"
 	"time"
-
-	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 )
 
-// After an interruption, people often type the same command again, and close the first run later. Its
-// rescue would then undo what the second run has done, so the abort runs none.
-
-// findRepetition returns the ID of a later run that has done the job of this one: the same playbook on the
+// FindRepetition returns the ID of a later run that has done the job of this one: the same playbook on the
 // same cluster, with the values that this one was given, to a good end. It is "" if there is none.
-func (f *State) findRepetition(stateDir string) string {
+func (f *State) FindRepetition(stateDir string) string {
 	if stateDir == "" {
 		return ""
 	}
@@ -49,12 +43,4 @@ func hasGivenValues(later, first []InputLine) bool {
 			return l.Name == given.Name && err == nil && laterErr == nil && NameHosts(got).RawEquals(NameHosts(want))
 		})
 	})
-}
-
-// describeRepetition is the warning of an abort that runs no rescue.
-func describeRepetition(id string) engine.Diagnostic {
-	return engine.Diagnostic{
-		Severity: engine.Warning, Code: outcome.CodeRemains, Summary: "A later run has done this job",
-		Detail: "Run " + id + " has since completed the same playbook. So the abort undoes nothing, and only closes this run.",
-	}
 }

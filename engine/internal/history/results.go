@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // A rescue undoes only what its run has done. So it has to tell three kinds of unfinished
@@ -113,12 +114,17 @@ func (f *State) RecordedResults(t *engine.Task, address string) (cty.Value, erro
 	if !ok {
 		return f.unfinishedResults(t, address), nil
 	}
+	return l.ResultsFor(t)
+}
+
+// ResultsFor returns the results of the line in the form that the task's type has now.
+func (l DoneLine) ResultsFor(t *engine.Task) (cty.Value, error) {
 	if !l.HasResults() {
 		return evaluate.NullResults(t, l.Status), nil
 	}
 	v, err := l.Results.Decode()
 	if err != nil {
-		return cty.NilVal, outcome.Errorf(outcome.ErrState, "results of %s: %w", address, err)
+		return cty.NilVal, outcome.Errorf(outcome.ErrState, "results of %s: %w", l.Task, err)
 	}
 	return ConvertDone(t, l, v)
 }
@@ -235,4 +241,10 @@ func extendValue(v cty.Value, ty cty.Type) (extended cty.Value, ok bool) {
 		}
 	}
 	return cty.ObjectVal(attrs).WithMarks(marks), true
+}
+
+// ListUnfinishedRounds returns the addresses of the rounds of a begun loop that are not done; nil for any other task.
+func (f *State) ListUnfinishedRounds(task string) []string {
+	rounds := lists.Map(f.Loops[task], func(key string) string { return fmt.Sprintf("%s[%q]", task, key) })
+	return slices.DeleteFunc(rounds, f.IsDone)
 }

@@ -60,6 +60,7 @@ type State struct {
 	Last         time.Time
 	phase        string
 
+	cleanups          []cleanup // in the order of their last fates
 	lines             []json.RawMessage
 	sent              map[string]sending
 	doneBy            map[string]int // the number of the process that has written each line of Done
@@ -174,6 +175,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 			f.noteBudget(after, l.At)
 			f.noteEdits(l)
 			f.addDone(l)
+			f.noteCleanupDone(l)
 		})
 	case "fail":
 		return DecodeLine(p, func(l FailLine) {
@@ -197,6 +199,8 @@ func (f *State) AddLine(p json.RawMessage) error {
 		return DecodeLine(p, f.addPair)
 	case "back":
 		return DecodeLine(p, f.addWayBack)
+	case "cleanup":
+		return DecodeLine(p, f.addCleanup)
 	case "gone":
 		return DecodeLine(p, f.markLost)
 	case "cluster":
@@ -207,7 +211,10 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "found":
 		return DecodeLine(p, func(l FoundLine) { f.Began = l.Cluster })
 	case "loop":
-		return DecodeLine(p, func(l LoopLine) { f.Loops[l.Task] = append([]string{}, l.Keys...) })
+		return DecodeLine(p, func(l LoopLine) {
+			f.Loops[l.Task] = append([]string{}, l.Keys...)
+			f.noteCleanupLoop(l)
+		})
 	case "answer":
 		return DecodeLine(p, func(l AnswerLine) {
 			f.Answers[l.Task] = l

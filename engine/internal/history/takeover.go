@@ -10,7 +10,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
-	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -71,22 +70,6 @@ func (r *Record) addTakeover() {
 	if r.TakenOverBy != nil && r.Failure != nil {
 		r.Failure.Message = strings.TrimSuffix(r.Failure.Message, resumeChecks)
 	}
-}
-
-// WhyAbortOnlyCloses returns the warning of an abort that must run no rescue and always tasks, because they would undo
-// the work of another run. It returns nil for an ordinary abort.
-func (f *State) WhyAbortOnlyCloses(stateDir string, takenOverBy *Takeover) *engine.Diagnostic {
-	if takenOverBy != nil {
-		return &engine.Diagnostic{
-			Severity: engine.Warning, Code: outcome.CodeRemains, Summary: "This run was taken over",
-			Detail: "This run " + takenOverBy.String() + ". So the abort undoes nothing: it only runs the open after tasks of hooks, and closes this run. " +
-				"If you have added rescue or always tasks of your own, check whether you need to do their work manually.",
-		}
-	}
-	if id := f.findRepetition(stateDir); id != "" {
-		return new(describeRepetition(id))
-	}
-	return nil
 }
 
 // SumUpChanges reports whether the run may have changed something, and whether a change may remain because no rescue

@@ -20,6 +20,7 @@ import (
 
 // failedPhase is what is recorded about the tasks of a phase when it fails.
 type failedPhase struct {
+	line   PhaseLine // that has ended the attempt
 	done   map[string]DoneLine
 	order  []string
 	loops  map[string][]string
@@ -32,7 +33,11 @@ func (f *State) changeState(l, before PhaseLine) {
 	case l.State == PhaseRescuing && before.State == PhaseFailed:
 		f.restorePhase(l.Key)
 	case l.State == PhaseBegun:
-		previous := f.Failed[l.Key]
+		var previous failedPhase
+		if before.State == PhaseFailed { // else a caller has begun again, perhaps with other values
+			previous = f.Failed[l.Key]
+		}
+		f.ageCleanups(before.Tasks, 1)
 		previous.traces = deleteTasks(f.traces, before.Tasks)
 		f.previous[l.Key] = previous
 		delete(f.Failed, l.Key)
@@ -40,6 +45,7 @@ func (f *State) changeState(l, before PhaseLine) {
 		f.forgetPhase(l)
 		f.Failed[l.Key] = f.previous[l.Key]
 		maps.Copy(f.traces, f.previous[l.Key].traces)
+		f.ageCleanups(l.Tasks, -1)
 	case l.State == PhaseFailed:
 		f.forgetPhase(l)
 		f.rememberChanges(l.Remembers)
@@ -52,7 +58,7 @@ func (f *State) changeState(l, before PhaseLine) {
 // again. A task that has added a member stays done if rescue did not remove that member.
 func (f *State) forgetPhase(l PhaseLine) {
 	still := f.MembersAddedBy(l.Tasks)
-	past := failedPhase{done: deleteTasks(f.Done, l.Tasks), loops: deleteTasks(f.Loops, l.Tasks)}
+	past := failedPhase{line: l, done: deleteTasks(f.Done, l.Tasks), loops: deleteTasks(f.Loops, l.Tasks)}
 	past.order = lists.Filter(f.Order, func(address string) bool { return evaluate.BelongsTo(address, l.Tasks) })
 	f.Order = lists.Filter(f.Order, func(address string) bool {
 		_, stays := still[address]
@@ -89,8 +95,21 @@ func (f *State) HasUnfinishedRescue(ph *engine.Phase, prefix, key string) bool {
 		return state == PhaseRescuing
 	}
 	past, ok := f.Failed[key]
-	return ok && slices.ContainsFunc(slices.Concat(ph.Rescue, ph.Always), func(t *engine.Task) bool {
-		return evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) && !past.hasEnded(t, prefix+"task."+t.Name)
+	return ok && past.owesCleanup(ph, prefix)
+}
+
+// FollowsUnfinishedRescue reports whether the phase has begun again although its rescue was unfinished.
+func (f *State) FollowsUnfinishedRescue(ph *engine.Phase, prefix, key string) bool {
+	previous := f.previous[key]
+	return f.Phases[key].State == PhaseBegun && previous.line.State == PhaseFailed && previous.owesCleanup(ph, prefix)
+}
+
+// WithdrawalOf returns the line that withdraws the attempt of a phase that FollowsUnfinishedRescue, without its time.
+func (f *State) WithdrawalOf(key string) PhaseLine { return f.previous[key].line }
+
+func (p failedPhase) owesCleanup(ph *engine.Phase, prefix string) bool {
+	return slices.ContainsFunc(slices.Concat(ph.Rescue, ph.Always), func(t *engine.Task) bool {
+		return evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) && !p.hasEnded(t, prefix+"task."+t.Name)
 	})
 }
 

@@ -4,12 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// WayBackLine records how far a run has taken its way back. See runs/way_back.go.
+// WayBackLine records how far a run has taken its way back. See next/way_back.go.
 type WayBackLine struct {
 	T     string       `json:"t"` // "back"
 	Task  string       `json:"task"`
@@ -54,6 +53,7 @@ func (f *State) addWayBack(l WayBackLine) {
 	deleteTasks(f.Failed, tasks)
 	deleteTasks(f.earlier, tasks)
 	deleteTasks(f.Answers, tasks)
+	f.ageCleanups(tasks, 1)
 	f.Order = slices.DeleteFunc(f.Order, func(address string) bool { return evaluate.BelongsTo(address, tasks) })
 }
 
@@ -63,24 +63,11 @@ func (f *State) ServesOldCluster(c *world.Cluster) bool {
 	return f.Replaced && serves && live.Cluster == f.Began
 }
 
-// IsWayBackOutdated reports whether somebody has started the old cluster, while the way back may still refuse. The way
-// back then has to begin again, because its checks know nothing of what that cluster has done since.
-func (f *State) IsWayBackOutdated(c *world.Cluster) bool {
-	return f.WayBack.State == WayBackBegun && f.ServesOldCluster(c)
-}
+// HasWayBackFailed reports whether this process is an abort whose way back has failed.
+func (f *State) HasWayBackFailed() bool { return f.WayBack.FailedAbort == f.ProcessCount }
 
 // HasEntered reports whether the run has begun the phase with this key.
 func (f *State) HasEntered(key string) bool {
 	state := f.Phases[key].State
 	return state != "" && state != PhaseSkipped
-}
-
-// isHeadingBack reports whether this process goes to the way back of p, whose addresses begin with prefix. The
-// reads before it are not repeated then: if a host does not answer, the way back has to say how to go on.
-func (f *State) isHeadingBack(p *engine.Program, prefix string, aborts bool) bool {
-	t, phase := evaluate.FindWayBack(p)
-	if t == nil || !f.HasEntered(PhaseKey(prefix, phase)) {
-		return false
-	}
-	return aborts || f.WayBack.State == WayBackCommitted
 }

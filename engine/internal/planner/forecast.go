@@ -52,7 +52,7 @@ func (m *planner) makeForecast(entries map[string]*Entry, winner, stride int) *f
 		outlines: map[*Entry]*Outline{}, corrects: map[*Entry]bool{}, reads: map[*Entry]bool{}, winner: winner, stride: stride,
 	}
 	if m.resumed != nil {
-		f.loops = m.resumed.past.Loops
+		f.loops = m.past.Loops
 	}
 	forecastWalk{forecast: f, program: m.plan.Program, atOnce: 1}.followProgram()
 	return f

@@ -51,7 +51,7 @@ func (m *planner) planHooks(ctx context.Context) error {
 	}
 	h := hookPlanner{planner: m, scopes: map[string]*engine.Scope{}, perhaps: map[string]bool{}}
 	if m.resumed != nil {
-		h.pairs = slices.Clone(m.resumed.past.Pairs)
+		h.pairs = slices.Clone(m.past.Pairs)
 	}
 	err := h.insertAll(ctx)
 	switch {
@@ -175,7 +175,7 @@ func (h *hookPlanner) planTasks(ctx context.Context, hook *engine.Hook, l histor
 			continue
 		}
 		e.Name, e.Number, e.Perhaps = e.Address, 0, !e.Skipped && (e.Perhaps || h.perhaps[l.Pair])
-		e.Recorded = h.resumed != nil && h.resumed.past.IsDone(e.Address)
+		e.Recorded = h.resumed != nil && h.past.IsDone(e.Address)
 		e.Own, e.Action = e.Kind == TaskEntry, describeHook(l, phase)
 		h.entries = append(h.entries, e)
 	}

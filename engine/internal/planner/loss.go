@@ -34,7 +34,7 @@ func (w *planWalk) planLoss(ctx context.Context, t *engine.Task, e *Entry, s *en
 // planDoubtfulLoss is planLoss for a task that would fail in the present state. A resumed run may still come to it, for
 // example after it has stopped the members again.
 func (w *planWalk) planDoubtfulLoss(ctx context.Context, t *engine.Task, e Entry, s *engine.Scope, args cty.Value) {
-	if w.resumed != nil && !w.isAbort() {
+	if w.resumed != nil && !w.closes() {
 		w.planLoss(ctx, t, &e, s, args)
 		w.resumed.doubtful = append(w.resumed.doubtful, e)
 	}
@@ -44,7 +44,7 @@ func (w *planWalk) planDoubtfulLoss(ctx context.Context, t *engine.Task, e Entry
 func (m *planner) listLosses() {
 	var entries []Entry
 	if m.resumed != nil && !m.isAbort() {
-		for _, loss := range m.resumed.past.Head.Losses {
+		for _, loss := range m.past.Head.Losses {
 			entries = append(entries, Entry{loss: loss})
 		}
 		entries = append(entries, m.resumed.doubtful...)
@@ -52,7 +52,7 @@ func (m *planner) listLosses() {
 	var texts, listed []string
 	for _, e := range append(entries, m.plan.Entries...) {
 		loss := e.loss
-		isSettled := m.resumed != nil && !m.resumed.past.MustConfirm(loss)
+		isSettled := m.resumed != nil && !m.past.MustConfirm(loss)
 		switch {
 		case loss == engine.Loss{}, isSettled, slices.Contains(listed, loss.Typed):
 			continue

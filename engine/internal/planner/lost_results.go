@@ -11,13 +11,13 @@ import (
 
 // rest returns what the earlier run has left of the walk's program.
 func (w *planWalk) rest(s *engine.Scope) history.Rest {
-	return history.Rest{Past: w.resumed.past, Program: w.program, Prefix: w.prefix, Scope: s}
+	return history.Rest{Past: w.past, Program: w.program, Prefix: w.prefix, Scope: s}
 }
 
 // warnOfLost names the lost results of a finished change that the resume needs.
 func (w *planWalk) warnOfLost(t *engine.Task, l history.DoneLine, s *engine.Scope) {
 	need := w.rest(s).DescribeNeed(t, l.Task, l.ListLost())
-	if need == "" || w.resumed.closes {
+	if need == "" || w.closes() {
 		return
 	}
 	switch history.RecoveryOf(t, l) {

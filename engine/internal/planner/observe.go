@@ -186,7 +186,7 @@ func (w *planWalk) prepareCertain(t *engine.Task, e *Entry, s *engine.Scope) (ob
 // no longer applies once a resumed run has replaced the cluster.
 func (w *planWalk) newLook(host conn.Reader) engine.Look {
 	l := w.env.NewLook(w.program, host)
-	if w.resumed != nil && w.resumed.past.Replaced {
+	if w.resumed != nil && w.past.Replaced {
 		l.Cluster.ID = ""
 	}
 	return l

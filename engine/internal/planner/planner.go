@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -27,6 +27,9 @@ var errPlanned = errors.New("the run would stop here")
 
 // errClosed ends the walk of an abort's plan where the run had stopped.
 var errClosed = errors.New("the run is closed here")
+
+// errClosedAtOpen is errClosed at a command that may still be running.
+var errClosedAtOpen = fmt.Errorf("%w, at an open change", errClosed)
 
 // Env is what a plan needs. It has no way to change a host, to write a journal or to ask the operator.
 type Env struct {
@@ -46,13 +49,14 @@ type Env struct {
 type planner struct {
 	env       Env
 	plan      *Plan
-	world     *world.World  // after the planned changes, also those that are perhaps made
-	without   *world.World  // after those that are certain only; nil if all are
-	changed   bool          // a change is planned: from here on the model answers
-	begun     world.Cluster // before the first change
-	largest   int64         // bytes of the largest file that was read about
-	alongside []string      // the hosts whose members other rounds of a parallel task may have stopped
-	resumed   *pastRun      // nil for a new run
+	world     *world.World   // after the planned changes, also those that are perhaps made
+	without   *world.World   // after those that are certain only; nil if all are
+	changed   bool           // a change is planned: from here on the model answers
+	begun     world.Cluster  // before the first change
+	largest   int64          // bytes of the largest file that was read about
+	alongside []string       // the hosts whose members other rounds of a parallel task may have stopped
+	resumed   *pastRun       // nil for a new run
+	past      *history.State // empty for a new run
 
 	attrs    map[hostFolder]conn.Attr // that the planned changes give to folders
 	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
@@ -93,19 +97,25 @@ func (m *planner) hasSilenceEnded(ctx context.Context) bool {
 	})
 }
 
-// MakeRest plans the rest of a past run: its resume or, with closes, its abort. It applies to past the lines that the run would write.
-func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.State, takenOverBy *history.Takeover, closes bool) (*Plan, error) {
+// MakeRest plans the rest of a past run: its resume or, with aborts, its abort. It applies to past the lines that the run would write.
+func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.State, others next.Others, aborts bool) (*Plan, error) {
+	start := next.Start(past, aborts, others)
+	if err := start.Err(); err != nil {
+		return nil, err
+	}
 	if err := past.Apply(history.IncarnationLine{T: "incarnation"}); err != nil {
 		return nil, err
 	}
 	m := newPlanner(p, env)
-	m.resumed = &pastRun{past: past, takenOverBy: takenOverBy, dead: map[string]error{}, closes: closes}
+	m.resumed = &pastRun{start: start, dead: map[string]error{}, aborts: aborts}
+	m.past = past
 	return m.make(ctx, p)
 }
 
 func newPlanner(p *engine.Program, env Env) *planner {
 	return &planner{
 		env:   limitConnecting(env),
+		past:  history.NewState(),
 		plan:  &Plan{Program: p, Identity: env.Identity},
 		world: &world.World{Hosts: map[string]*world.Host{}},
 		hosts: map[string]conn.Reader{}, observed: map[string]observation{},
@@ -119,7 +129,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	var replaced bool
 	var elsewhere []string
 	if m.resumed != nil {
-		replaced, elsewhere = m.resumed.past.Replaced, slices.Concat(m.resumed.past.Elsewhere, m.joinedEndpoints(p))
+		replaced, elsewhere = m.past.Replaced, slices.Concat(m.past.Elsewhere, m.joinedEndpoints(p))
 	}
 	m.survey = func(ctx context.Context, silence engine.SilencePolicy) {
 		access := m.env.Access
@@ -135,13 +145,14 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	s := evaluate.NewScope(m.env.Identity)
 	w := planWalk{planner: m, program: p}
 	err := errClosed // of a run that has ended, only hooks are left
-	var onlyCloses *engine.Diagnostic
-	if m.isAbort() {
-		onlyCloses = m.resumed.past.WhyAbortOnlyCloses(m.env.StateDir, m.resumed.takenOverBy)
+	start := next.Decision{Action: next.Continue}
+	if m.resumed != nil {
+		start = m.resumed.start
 	}
-	if onlyCloses != nil {
-		m.plan.Notes = append(m.plan.Notes, *onlyCloses)
-	} else if m.resumed == nil || m.resumed.past.End == nil {
+	if start.Title != "" {
+		m.plan.Notes = append(m.plan.Notes, start.Warning())
+	}
+	if start.Action != next.OnlyHooks && start.Action != next.OnlyClose {
 		err = w.planPhases(ctx, s)
 	}
 	if ctx.Err() != nil {
@@ -177,7 +188,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 }
 
 // isAbort reports whether the plan is that of an abort.
-func (m *planner) isAbort() bool { return m.resumed != nil && m.resumed.closes }
+func (m *planner) isAbort() bool { return m.resumed != nil && m.resumed.aborts }
 
 // countEntries counts what the run does if no task fails.
 func (m *planner) countEntries() {
@@ -275,123 +286,26 @@ func (m *planner) host(ctx context.Context, spec engine.HostSpec) (planReader, e
 // planWalk plans one program: the playbook itself, or one that it calls.
 type planWalk struct {
 	*planner
-	program *engine.Program
-	prefix  string // of addresses: "" or `task.join["b"]/`
-	depth   int
-	number  int
-	perhaps bool // whether the program runs at all is not known
+	program   *engine.Program
+	prefix    string // of addresses: "" or `task.join["b"]/`
+	depth     int
+	number    int
+	perhaps   bool // whether the program runs at all is not known
+	inWayBack bool // see next.Walk
 }
 
-func (w *planWalk) planPhases(ctx context.Context, s *engine.Scope) error {
-	for i := range w.program.Phases {
-		if err := w.planPhaseOrWayBack(ctx, i, s); err != nil {
-			return err
-		}
-	}
-	return nil
+// position returns the walk as the decisions see it.
+func (w *planWalk) position() next.Walk {
+	return next.Walk{State: w.past, Program: w.program, Prefix: w.prefix, Aborts: w.isAbort(), InWayBack: w.inWayBack}
 }
 
-func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, key string, s *engine.Scope) error {
-	perhaps, skipped, decided := w.perhaps, false, false
-	if w.resumed != nil {
-		if state := w.resumed.past.Phases[key].State; w.resumed.closes && state != history.PhaseOK && state != history.PhaseSkipped {
-			return w.planClosingPhase(ctx, ph, key, s)
-		}
-		if err := w.planUnfinishedRescue(ctx, ph, key, s); err != nil {
-			return err
-		}
-		state := w.resumed.past.Phases[key].State
-		skipped, decided = state == history.PhaseSkipped, state != "" && state != history.PhaseFailed
-	}
-	if ph.When != nil && !decided {
-		v, ds := ph.When.Eval(s)
-		if err := w.stopOnErrors(ds); err != nil {
-			return err
-		}
-		b, known := evaluate.Bool(v)
-		skipped, perhaps = known && !b, perhaps || !known
-	}
-	if ph.Name != "" {
-		w.plan.Entries = append(w.plan.Entries, Entry{
-			Kind: PhaseEntry, Depth: w.depth, Name: ph.Name, Address: w.prefix + "phase." + ph.Name,
-			Summary: ph.Description, Skipped: skipped, Perhaps: perhaps && !skipped,
-		})
-	}
-	if skipped {
-		for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
-			w.number++
-			s.Tasks[t.Name] = evaluate.SkippedResults(t)
-		}
-		return nil
-	}
-	if perhaps && !w.perhaps {
-		defer w.beginDoubt()()
-	}
-	for _, t := range ph.Tasks {
-		begun, before := len(w.plan.Entries), w.cleanupAt(ph, s)
-		if err := w.planLoop(ctx, t, s, engine.InPhase, perhaps); err != nil {
-			return err
-		}
-		w.noteCleanup(w.plan.Entries[begun:], before, w.cleanupAt(ph, s))
-	}
-	isFinished := w.resumed != nil && w.resumed.past.Phases[key].State == history.PhaseOK
-	if err := w.planRescue(ctx, ph, s, isFinished); err != nil {
-		return err
-	}
-	return w.planAlways(ctx, ph, s, perhaps)
-}
+func (w *planWalk) closes() bool { return w.position().Closes() }
 
-// planRescue plans the rescue tasks on a copy of the model, since normally they do not run.
-// Their findings are warnings. Of a finished phase, only the way back can still run, which an abort plans in full.
-func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.Scope, isFinished bool) error {
-	if len(ph.Rescue) == 0 {
-		return nil
+// assume applies a line that the rest of a past run would write.
+func (m *planner) assume(line any) {
+	if m.resumed != nil {
+		_ = m.past.Apply(line) // the lines of a plan have only texts
 	}
-	model, without, changed, failed, cause := w.world, w.without, w.changed, w.plan.Failed, w.plan.cause
-	w.world = model.Clone()
-	if without != nil {
-		w.without = without.Clone()
-	}
-	inner := afterFailure(ph, s)
-	for _, t := range ph.Rescue {
-		coversLaterPhases := evaluate.IsWayBack(t) && !w.isAbort()
-		if isFinished && !coversLaterPhases {
-			w.number++
-			inner.Tasks[t.Name] = evaluate.SkippedResults(t)
-			continue
-		}
-		err := w.planLoop(ctx, t, inner, engine.InRescue, true)
-		if err != nil && !errors.Is(err, errPlanned) {
-			return err
-		}
-		w.warnInstead(failed, cause)
-		if _, ok := inner.Tasks[t.Name]; !ok {
-			inner.Tasks[t.Name] = evaluate.UnknownTaskResults(t)
-		}
-	}
-	w.world, w.without, w.changed = model, without, changed
-	for _, t := range ph.Rescue {
-		s.Tasks[t.Name] = evaluate.SkippedResults(t)
-	}
-	return nil
-}
-
-// afterFailure returns a scope in which the results of the phase's tasks are not certain.
-func afterFailure(ph *engine.Phase, s *engine.Scope) *engine.Scope {
-	inner := evaluate.AfterUnknownError(s)
-	for _, t := range ph.Tasks {
-		v := s.Tasks[t.Name]
-		switch {
-		case t.Looping() && v.IsKnown() && v.CanIterateElements() && v.LengthInt() > 0:
-			keys := slices.Collect(maps.Keys(v.AsValueMap()))
-			inner.Tasks[t.Name] = evaluate.UniformResults(t, keys, evaluate.UnknownResults(t))
-		case t.Looping():
-			inner.Tasks[t.Name] = v
-		default:
-			inner.Tasks[t.Name] = evaluate.UnknownResults(t)
-		}
-	}
-	return inner
 }
 
 func (w *planWalk) planOutputs(s *engine.Scope) ([]PlannedOutput, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -17,29 +18,26 @@ import (
 
 // pastRun is an earlier run, for the plan of its resume or abort.
 type pastRun struct {
-	past        *history.State
-	takenOverBy *history.Takeover
-	dead        map[string]error // hosts that did not answer, by name; "" is the cluster
-	// closes: the run is closed by an abort, and not resumed.
-	closes bool
+	start  next.Decision
+	dead   map[string]error // hosts that did not answer, by name; "" is the cluster
+	aborts bool
 	// doubtful has the tasks that would fail in the present state, with their losses.
 	doubtful []Entry
 }
 
 // planPastRound plans one round of an earlier run.
 func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, perhaps bool) (cty.Value, error) {
-	f := w.resumed.past
-	l, done := f.Done[r.Address]
-	if done && place == l.Place {
-		if v, ok := w.planRecorded(t, r, l, place); ok {
+	f := w.past
+	action := w.position().Round(t, r.Address, place).Action
+	isOpen := action == next.Settle
+	switch {
+	case action == next.Restore:
+		if v, ok := w.planRecorded(t, r, f.Done[r.Address], place); ok {
 			return v, nil
 		}
-	}
-	_, isOpen := f.Open[r.Address]
-	if w.resumed.closes && place == engine.InPhase && t.Call == nil && !done {
-		if !isOpen {
-			return cty.NilVal, errClosed
-		}
+	case action == next.Close:
+		return cty.NilVal, errClosed
+	case isOpen && w.closes() && place == engine.InPhase:
 		return w.planClosingRound(t, r, place), nil
 	}
 	begun, before := len(w.plan.Entries), w.changed
@@ -57,7 +55,7 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	if f.IsAssumedDone(t, r.Address, w.env.AssumeDone) && !hasEntry(w.plan.Entries[:begun], r.Address) {
 		e.Needed, e.Summary = false, "is assumed to be done: "+e.Summary
 	}
-	if !isOpen || t.Call != nil {
+	if !isOpen {
 		return v, nil
 	}
 	e.Open = true
@@ -113,16 +111,15 @@ func (w *planWalk) awaitsFirstAnswer(cause error) bool {
 }
 
 // planRecorded adds the entry of a round that is done according to the journal; false if
-// its results have to be read again.
+// its lost results have to be read again.
 func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.DoneLine, place engine.Place) (cty.Value, bool) {
 	v, err := l.Results.Decode()
-	if err != nil || l.Type != t.Type.Name {
+	if err != nil || l.Type != t.Type.Name || l.Place != place {
 		return cty.NilVal, false
 	}
-	isOutdated := w.resumed.past.IsOutdated(t, w.program, w.prefix, w.resumed.closes) && w.resumed.past.IsStillNeeded(w.program, w.prefix, t)
 	needsLost := !t.Type.Recalls() && w.rest(r.Scope).FindUsers(t, l.ListLost()).Exist()
 	isFinishedRead := l.Status == outcome.OK && l.Effect == engine.Read
-	if isFinishedRead && (isOutdated || needsLost) {
+	if isFinishedRead && needsLost {
 		return cty.NilVal, false
 	}
 	e := w.newEntry(t, r.Address, place)
@@ -140,26 +137,20 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	return e.Results, true
 }
 
-// planUnfinishedRescue plans the rest of a phase's rescue, after which the phase begins
-// again.
-func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, key string, s *engine.Scope) error {
-	f := w.resumed.past
-	if !f.HasUnfinishedRescue(ph, w.prefix, key) {
-		return nil
-	}
-	if f.Phases[key].State == history.PhaseFailed {
-		_ = f.Apply(history.PhaseLine{T: "phase", Key: key, Name: ph.Name, State: history.PhaseRescuing})
-	}
-	w.addPhaseHeading(ph)
+// planUnfinishedRescue plans the rest of a phase's rescue.
+func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
+	w.assumeState(ph, history.PhaseRescuing)
+	w.addCleanupHeading(ph)
 	number := w.number
 	w.number += len(ph.Tasks)
-	if err := w.planCleanup(ctx, ph, s); err != nil {
+	if err := w.planCleanup(ctx, ph, s, false); err != nil {
 		return err
 	}
 	w.number = number
-	again := history.PhaseLine{Key: key, Name: ph.Name, State: history.PhaseFailed, Tasks: evaluate.ListRepeated(ph, w.prefix)}
-	again.Remembers = evaluate.ListRemembered(ph, w.prefix)
-	f.AssumeRescued(again)
+	w.past.AssumeRescued(history.PhaseLine{
+		Key: w.position().Key(ph), Name: ph.Name, State: history.PhaseFailed,
+		Tasks: evaluate.ListRepeated(ph, w.prefix), Remembers: evaluate.ListRemembered(ph, w.prefix),
+	})
 	return nil
 }
 
@@ -189,5 +180,5 @@ func (m *planner) joinedEndpoints(p *engine.Program) []string {
 	if m.resumed == nil {
 		return nil
 	}
-	return m.resumed.past.JoinedEndpoints(p)
+	return m.past.JoinedEndpoints(p)
 }

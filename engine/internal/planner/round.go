@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,15 +20,7 @@ import (
 func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) (err error) {
 	address := w.prefix + "task." + t.Name
 	defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { err = w.stopPlan(nil, d) })
-	if w.isAbort() && place == engine.InPhase && w.resumed.past.HadNoRounds(address) {
-		s.Tasks[t.Name] = evaluate.SkippedResults(t)
-		return nil
-	}
-	var begun []string
-	if w.resumed != nil {
-		begun = w.resumed.past.Loops[address]
-	}
-	rs, known, ds := evaluate.ResumedRounds(t, address, s, begun)
+	rs, known, ds := evaluate.ResumedRounds(t, address, s, w.past.Loops[address])
 	if err := w.stopOnErrors(ds); err != nil {
 		return err
 	}
@@ -47,7 +40,7 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 	outer, width := w.alongside, parallelRounds(t, s)
 	defer func() { w.alongside = outer }()
 	var firsts []int // the first entry of each round
-	isClosed := false
+	var closed error
 	for i, r := range rs {
 		firsts = append(firsts, len(w.plan.Entries))
 		if width > 1 {
@@ -55,7 +48,7 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 		}
 		v, err := w.planRound(ctx, t, r, place, perhaps)
 		if errors.Is(err, errClosed) && width > 1 { // a later round may have begun
-			isClosed = true
+			closed = cmp.Or(closed, err)
 			continue
 		}
 		if err != nil {
@@ -67,8 +60,8 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 		}
 		keys, results[r.Key] = append(keys, r.Key), v
 	}
-	if isClosed {
-		return errClosed
+	if closed != nil {
+		return closed
 	}
 	s.Tasks[t.Name] = evaluate.LoopResults(t, keys, results)
 	return nil
@@ -315,7 +308,7 @@ func (w *planWalk) planCall(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.Kind, e.Summary = CallEntry, t.Call.Source
 	w.plan.Entries = append(w.plan.Entries, *e)
 	inner := planWalk{
-		planner: w.planner, program: program, prefix: e.Address + "/", depth: w.depth + 1, perhaps: e.Perhaps,
+		planner: w.planner, program: program, prefix: e.Address + "/", depth: w.depth + 1, perhaps: e.Perhaps, inWayBack: w.inWayBack,
 	}
 	is := evaluate.NewScope(w.env.Identity)
 	if err := inner.planPhases(ctx, is); err != nil {

@@ -144,13 +144,13 @@ func (w *planWalk) recallEarlierChange(t *engine.Task, e *Entry, state engine.St
 	repeat.FollowsCleanup = slices.ContainsFunc(w.plan.Entries, func(before Entry) bool {
 		return before.Place != engine.InPhase && before.Needed && !before.Perhaps
 	})
-	if done, earlier, remains := w.resumed.past.FindRemaining(repeat); remains {
+	if done, earlier, remains := w.past.FindRemaining(repeat); remains {
 		return done, earlier
 	}
 	if planned.Needed {
 		return planned, results
 	}
-	return planned, w.resumed.past.WithEarlierChange(repeat, results)
+	return planned, w.past.WithEarlierChange(repeat, results)
 }
 
 // observe reads the present state: from the live host as long as no change is planned, and

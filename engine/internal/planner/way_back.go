@@ -3,7 +3,6 @@ package planner
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -12,52 +11,43 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 )
 
 // The plan of a new run shows its way back as one step, because what that does depends on where the run fails.
-// The plan of an abort, or of a resume that finishes the way back, shows each task. See runs/way_back.go.
+// The plan of an abort, or of a resume that finishes the way back, shows each task. See next/way_back.go.
 
-// planPhaseOrWayBack plans the phase with index i, and the way back where the run would take it.
-func (w *planWalk) planPhaseOrWayBack(ctx context.Context, i int, s *engine.Scope) error {
-	key := history.PhaseKey(w.prefix, i)
-	t, first := evaluate.FindWayBack(w.program)
-	if t == nil || i < first {
-		return w.planPhase(ctx, w.program.Phases[i], key, s)
+// planBeforePhase returns nil if the walk goes forward into the phase.
+func (w *planWalk) planBeforePhase(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
+	d := w.position().BeforePhase(ph, &w.world.Cluster)
+	if d.Action == next.ForgetWayBack {
+		w.assume(history.WayBackLine{T: "back", Task: w.past.WayBack.Task, State: history.WayBackUnused})
+		d = w.position().BeforePhase(ph, &w.world.Cluster)
 	}
-	address := w.prefix + "task." + t.Name
-	if w.resumed == nil {
-		begun := len(w.plan.Entries)
-		err := w.planPhase(ctx, w.program.Phases[i], key, s)
-		w.noteWayBack(w.plan.Entries[begun:], address)
-		return err
-	}
-	past := w.resumed.past
-	if past.IsWayBackOutdated(&w.world.Cluster) {
-		_ = past.Apply(history.WayBackLine{T: "back", Task: past.WayBack.Task, State: history.WayBackUnused})
-	}
-	switch {
-	case past.WayBack.State == history.WayBackDone:
+	switch d.Action {
+	case next.Close:
 		return errClosed
-	case past.WayBack.IsUnfinished() && past.WayBack.Task == address:
-		return cmp.Or(w.planWayBack(ctx, evaluate.Unconditional(t), w.program.Phases[first], s), errClosed)
+	case next.FinishWayBack:
+		t, _ := evaluate.FindWayBack(w.program)
+		return cmp.Or(w.planWayBack(ctx, evaluate.Unconditional(t), s), errClosed)
 	}
-	isCovered := i > first || past.HasEntered(key)
-	err := w.planPhase(ctx, w.program.Phases[i], key, s)
-	isAborted := errors.Is(err, errClosed) && past.WayBack.State == history.WayBackUnused
-	if !isAborted || !isCovered {
-		return err
-	}
-	_ = past.Apply(history.WayBackLine{T: "back", Task: address, State: history.WayBackUnused})
-	return cmp.Or(w.planWayBack(ctx, t, w.program.Phases[first], s), errClosed)
+	return d.Err()
 }
 
-// planWayBack plans each task of the way back t, which is in the rescue of ph.
-func (w *planWalk) planWayBack(ctx context.Context, t *engine.Task, ph *engine.Phase, s *engine.Scope) error {
-	closes := w.resumed.closes
-	defer func() { w.resumed.closes = closes }()
-	w.resumed.closes = false // the called playbook runs to its end
-	return w.planLoop(ctx, t, evaluate.ScopeOfWayBack(ph, s, cty.StringVal(""), cty.UnknownVal(cty.String)), engine.InRescue, false)
+func (w *planWalk) planNewWayBack(ctx context.Context, s *engine.Scope) error {
+	t, _ := evaluate.FindWayBack(w.program)
+	w.assume(history.WayBackLine{T: "back", Task: w.prefix + "task." + t.Name, State: history.WayBackUnused})
+	return w.planWayBack(ctx, t, s)
+}
+
+// planWayBack plans each task of the program's way back t.
+func (w *planWalk) planWayBack(ctx context.Context, t *engine.Task, s *engine.Scope) error {
+	_, first := evaluate.FindWayBack(w.program)
+	back := *w
+	back.inWayBack = true
+	inner := evaluate.ScopeOfWayBack(w.program.Phases[first], s, cty.StringVal(""), cty.UnknownVal(cty.String))
+	return back.planLoop(ctx, t, inner, engine.InRescue, false)
 }
 
 // summarizeWayBack adds the one entry of a way back that only follows a failure.
@@ -74,8 +64,13 @@ func (w *planWalk) summarizeWayBack(t *engine.Task, e *Entry) cty.Value {
 	return evaluate.WithStatus(evaluate.UnknownResults(t), outcome.OK)
 }
 
-// noteWayBack adds to the entries that an abort there may take the way back.
-func (w *planWalk) noteWayBack(entries []Entry, address string) {
+// noteWayBack adds to the entries of a new run's phase that an abort there may take the way back.
+func (w *planWalk) noteWayBack(ph *engine.Phase, entries []Entry) {
+	t, first := evaluate.FindWayBack(w.program)
+	if w.resumed != nil || t == nil || slices.Index(w.program.Phases, ph) < first {
+		return
+	}
+	address := w.prefix + "task." + t.Name
 	mayRun := slices.ContainsFunc(w.plan.Entries, func(e Entry) bool { return e.Address == address && !e.Skipped })
 	if !mayRun {
 		return

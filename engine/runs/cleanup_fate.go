@@ -1,14 +1,12 @@
 package runs
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
@@ -16,58 +14,43 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
-// judgeOpenCommands returns the error with which an abort leaves the phase's tasks. A command that was killed is like
-// one that has failed, so the cleanup follows it. No cleanup runs while any round of a command may still be running.
-func (p *runPhase) judgeOpenCommands(err error) error {
-	if !p.closes() {
-		return err
-	}
-	isAnyRunning, isCommandRunning := false, false
-	for _, t := range p.ph.Tasks {
-		if p.state.MayBeRunning(p.prefix + "task." + t.Name) {
-			isAnyRunning = true
-			isCommandRunning = isCommandRunning || t.Type.Opaque
-		}
-	}
-	switch {
-	case errors.Is(err, errLeft) && !isAnyRunning:
-		return errAborted
-	case errors.Is(err, errAborted) && isCommandRunning:
-		return errLeft
-	case isCommandRunning: // for example, its host does not answer
-		return engine.Tag(err, ErrUnknownEffect)
-	}
-	return err
+// This file records and reports the cleanup that was not done. history/cleanup.go has its records.
+
+// noteCleanup records the fate of a cleanup task. If that fails, the run ends at its next record.
+func (r *runner) noteCleanup(l history.CleanupLine) {
+	l.T, l.Why, l.At = "cleanup", r.scrub.String(l.Why), r.env.now()
+	_ = r.record(l)
 }
 
-// closeDespite reports whether an abort closes the run although err has kept it from its cleanup. The cause may be
-// temporary, and a closed run cannot be cleaned up any more. So only an abort that follows a failed one does that.
-func (w *runWalk) closeDespite(ctx context.Context, err error) bool {
-	isStopped := ctx.Err() != nil || errors.Is(err, ErrInterrupted)
-	hasRollbackFailed := w.state.WayBack.FailedAbort == w.state.ProcessCount // see keepOpen
-	if isStopped || hasRollbackFailed || errors.Is(err, ErrState) || w.lostLease(ctx, err) {
-		return false
-	}
-	if !w.hasLastAbortFailed() {
-		w.warn(engine.Diagnostic{
-			Severity: engine.Warning, Summary: "The run stays open",
-			Detail: "The abort has failed, so the run was not closed. Fix the cause if you can. A second " + advice.Inline("abort", w.env.Identity.ID) +
-				" tries again, and closes the run even if it has to skip the cleanup.",
-		})
-		return false
-	}
-	w.noteSkipped(evaluate.Sentence("the abort has failed again: "+prose.OneLine(err.Error())), w.listUnreachedCleanup()...)
-	return true
+// noteFailedCleanup notes that a task of rescue or always should have changed something, and has failed.
+func (r *runner) noteFailedCleanup(task string) {
+	rounds := readState(r, func(s *history.State) []string { return s.ListUnfinishedRounds(task) })
+	r.noteCleanup(history.CleanupLine{Task: task, Rounds: rounds, Fate: history.CleanupFailed})
 }
 
-// hasLastAbortFailed reports whether the process before this one was an abort that ended with an error of its own.
-func (r *runner) hasLastAbortFailed() bool {
-	operation, stop := r.state.PreviousProcess()
-	if stop == nil {
-		return false
+// warnOfDueCleanup names the failed cleanup of earlier attempts, at the end of a run or a resume that has stopped with err.
+func (r *runner) warnOfDueCleanup(err error) {
+	due := r.state.ListOvertakenDue()
+	if err != nil { // the failure names these
+		due = lists.Filter(due, func(address string) bool { return !evaluate.BelongsTo(address, r.state.ListFailedCleanup()) })
 	}
-	wasStopped := stop.Exit == ExitInterrupted || stop.Exit == ExitLocked
-	return operation == "abort" && !wasStopped
+	if len(due) == 0 || r.state.WayBack.State == history.WayBackDone {
+		return
+	}
+	r.warn(engine.Diagnostic{
+		Severity: engine.Warning, Code: CodeRemains, Summary: "An earlier cleanup was not finished",
+		Detail: "These cleanup tasks have failed, and their phase has since begun again: " + strings.Join(due, ", ") +
+			". They are not repeated, because they could undo the later attempt. Check whether their work is still needed, and do it manually.",
+	})
+}
+
+// giveUpCleanup notes what an abort leaves undone that closes the run despite err. why is the reason of that decision.
+func (w *runWalk) giveUpCleanup(why string, err error) {
+	if w.state.HasWayBackFailed() {
+		w.noteFailedCleanup(w.state.WayBack.Task)
+		return
+	}
+	w.noteSkipped(evaluate.Sentence(why+": "+prose.OneLine(err.Error())), w.listUnreachedCleanup()...)
 }
 
 // listUnreachedCleanup returns the cleanup that the run still owes. The tasks of a called playbook are not known
@@ -96,6 +79,8 @@ func (w *runWalk) listUnreachedCleanup() (names []string) {
 // listCleanup returns the unfinished tasks of rescue and always that could change something. It leaves out those whose
 // condition is false however the phase has ended, because the operator is told to do their work.
 func (w *runWalk) listCleanup(ph *engine.Phase, s *engine.Scope) (addresses []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	s = w.scopeAfterAnyEnd(ph, s)
 	for _, t := range slices.Concat(ph.Rescue, ph.Always) {
 		address := w.prefix + "task." + t.Name
@@ -123,18 +108,6 @@ func (w *runWalk) scopeAfterAnyEnd(open *engine.Phase, s *engine.Scope) *engine.
 	return s
 }
 
-// noteSkippedCleanup notes that the phase ends without its cleanup.
-func (p *runPhase) noteSkippedCleanup(s *engine.Scope) {
-	if !p.aborting {
-		return
-	}
-	why := "Their phase could not be finished."
-	if open := slices.Sorted(maps.Keys(p.state.Open)); len(open) > 0 {
-		why = "It is not known whether " + strings.Join(open, ", ") + " has ended or taken effect."
-	}
-	p.noteSkipped(why, p.listCleanup(p.ph, s)...)
-}
-
 // noteUnevaluated notes a cleanup task as skipped if err says that one of its expressions has no usable value.
 func (p *runPhase) noteUnevaluated(t *engine.Task, err error) {
 	te, ok := errors.AsType[*taskError](err)
@@ -147,33 +120,33 @@ func (p *runPhase) noteUnevaluated(t *engine.Task, err error) {
 	}
 }
 
-// noteForgottenCleanup notes the failed always tasks of called playbooks that the abort has not come to. Once the
-// caller's phase has run its own cleanup, the call counts as not run.
+// noteForgottenCleanup notes the cleanup that is still due, and that the abort has not come to.
 func (r *runner) noteForgottenCleanup() {
-	forgotten := lists.Filter(r.state.ListFailedAlways(), func(address string) bool {
-		_, hasRun := r.results[address]
-		isNamed := evaluate.BelongsTo(address, slices.Concat(r.owing, r.skipped))
-		return CallPath(address) != "" && !hasRun && !isNamed
-	})
-	r.noteSkipped("They have failed in a called playbook that the run has since left.", forgotten...)
-}
-
-// noteSkipped notes cleanup tasks that were not run. why is a sentence.
-func (r *runner) noteSkipped(why string, tasks ...string) {
-	if len(tasks) == 0 {
+	if r.state.WayBack.State == history.WayBackDone {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.skipped = lists.AppendNew(r.skipped, tasks...)
-	r.whySkipped = lists.AppendNew(r.whySkipped, r.scrub.String(why))
+	for _, task := range r.state.ListUnreachedDue() {
+		why := "They have failed in an earlier attempt of their phase."
+		if CallPath(task) != "" {
+			why = "They have failed in a called playbook that the run has since left."
+		}
+		r.noteSkipped(why, task)
+	}
+}
+
+// noteSkipped notes cleanup tasks that an abort does not run. why is a sentence.
+func (r *runner) noteSkipped(why string, tasks ...string) {
+	for _, task := range tasks {
+		r.noteCleanup(history.CleanupLine{Task: task, Fate: history.CleanupSkipped, Why: why})
+	}
 }
 
 // explainSkippedCleanup returns nil if the abort has skipped no cleanup.
 func (r *runner) explainSkippedCleanup() error {
-	if len(r.skipped) == 0 {
+	tasks, reasons := r.state.ListSkippedCleanup()
+	if len(tasks) == 0 {
 		return nil
 	}
 	return outcome.Errorf(ErrCleanupSkipped, "The run is closed, but these cleanup tasks were skipped: %s. %s "+
-		"Check that, and then do their work manually where it applies.", strings.Join(r.skipped, ", "), strings.Join(r.whySkipped, " "))
+		"Check that, and then do their work manually where it applies.", strings.Join(tasks, ", "), strings.Join(reasons, " "))
 }

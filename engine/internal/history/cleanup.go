@@ -1,0 +1,185 @@
+package history
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
+)
+
+// This file has the fate of the rescue and always tasks. A round that has failed stays due, also when its phase begins
+// again and forgets its tasks. It ceases to be due when it is done, or when an abort gives it up and names it.
+
+// Fate is what has last become of a cleanup task.
+type Fate string
+
+const (
+	cleanupDone    Fate = "done"    // it has changed something after a failure
+	CleanupFailed  Fate = "failed"  // it should have changed something
+	CleanupSkipped Fate = "skipped" // by an abort, because it was not safe or not possible
+	CleanupSpared  Fate = "spared"  // its member belongs to somebody else, or has become a voter
+)
+
+// CleanupLine is the fate of a cleanup task that was not done.
+type CleanupLine struct {
+	T    string `json:"t"` // "cleanup"
+	Task string `json:"task"`
+	// Rounds has the addresses of the rounds that it concerns. Without them it concerns the whole task.
+	Rounds []string  `json:"rounds,omitempty"`
+	Fate   Fate      `json:"fate"`
+	Why    string    `json:"why,omitempty"` // a sentence
+	At     time.Time `json:"at"`
+}
+
+// cleanup is the record of one round, or of a task whose rounds are not known.
+type cleanup struct {
+	address, task string
+	fate          Fate
+	why           string
+	process       int  // that has recorded the fate; zero if it follows from a failed attempt
+	isDue         bool // it has failed, and was not done since
+	attemptsAgo   int  // how often its phase has begun again since
+}
+
+func (f *State) findCleanup(address string) *cleanup {
+	i := slices.IndexFunc(f.cleanups, func(c cleanup) bool { return c.address == address })
+	if i < 0 {
+		return nil
+	}
+	return &f.cleanups[i]
+}
+
+func (f *State) deleteCleanup(address string) {
+	f.cleanups = slices.DeleteFunc(f.cleanups, func(c cleanup) bool { return c.address == address })
+}
+
+func (f *State) setCleanup(c cleanup) {
+	f.deleteCleanup(c.address)
+	f.cleanups = append(f.cleanups, c)
+}
+
+func (f *State) addCleanup(l CleanupLine) {
+	addresses := l.Rounds
+	if l.Fate == CleanupSkipped {
+		addresses = f.listCleanups(addressOfRound, func(c cleanup) bool { return c.task == l.Task && c.isDue })
+	}
+	if len(addresses) == 0 {
+		addresses = []string{l.Task}
+	}
+	for _, address := range addresses {
+		c := cleanup{address: address, task: l.Task, fate: l.Fate, why: l.Why, process: f.ProcessCount, isDue: l.Fate == CleanupFailed}
+		if before := f.findCleanup(address); before != nil && l.Fate == CleanupSkipped { // the abort may yet fail
+			c.isDue, c.attemptsAgo = before.isDue, before.attemptsAgo
+		}
+		f.setCleanup(c)
+	}
+}
+
+// noteFailedAlways makes an always task due whose attempt has failed. Earlier releases have recorded no CleanupLine.
+func (f *State) noteFailedAlways(l IntentLine) {
+	if l.Place == engine.InAlways {
+		f.setCleanup(cleanup{address: l.Task, task: taskOfRound(l.Task), fate: CleanupFailed, isDue: true})
+	}
+}
+
+// noteCleanupDone follows the end of any round. A later attempt of the phase has other results, so a condition that is
+// false there says nothing about what an earlier attempt has left.
+func (f *State) noteCleanupDone(l DoneLine) {
+	if l.Place == engine.InPhase {
+		return
+	}
+	task := taskOfRound(l.Task)
+	f.cleanups = slices.DeleteFunc(f.cleanups, func(c cleanup) bool {
+		isSame := c.address == l.Task || c.address == task
+		return isSame && c.isDue && (l.HasResults() || c.attemptsAgo == 0)
+	})
+	if l.Changed && l.How != outcome.Ignored && f.isRescuingBeside(l.Task) {
+		f.setCleanup(cleanup{address: l.Task, task: task, fate: cleanupDone, process: f.ProcessCount})
+	}
+}
+
+// noteCleanupLoop ends the record of a task whose list could not be evaluated at first. Its rounds get their own.
+func (f *State) noteCleanupLoop(l LoopLine) {
+	if c := f.findCleanup(l.Task); c != nil && c.attemptsAgo == 0 {
+		f.deleteCleanup(l.Task)
+	}
+}
+
+// ageCleanups counts a new attempt of these tasks, or with -1 its withdrawal.
+func (f *State) ageCleanups(tasks []string, attempts int) {
+	for i, c := range f.cleanups {
+		if evaluate.BelongsTo(c.address, tasks) {
+			f.cleanups[i].attemptsAgo = max(c.attemptsAgo+attempts, 0)
+		}
+	}
+}
+
+// isRescuingBeside reports whether a phase of the task's own playbook is being rescued.
+func (f *State) isRescuingBeside(address string) bool {
+	for key, l := range f.Phases {
+		if l.State == PhaseRescuing && evaluate.CallPath(key) == evaluate.CallPath(address) {
+			return true
+		}
+	}
+	return false
+}
+
+// taskOfRound returns an address without its last key.
+func taskOfRound(address string) string {
+	caller := evaluate.CallPath(address)
+	name, _, _ := strings.Cut(address[len(caller):], "[")
+	return caller + name
+}
+
+func addressOfRound(c cleanup) string { return c.address }
+
+func addressOfTask(c cleanup) string { return c.task }
+
+// listCleanups returns the different texts of the records that fit.
+func (f *State) listCleanups(text func(cleanup) string, fits func(cleanup) bool) []string {
+	return lists.AppendNew(nil, lists.Map(lists.Filter(f.cleanups, fits), text)...)
+}
+
+func (f *State) hasOwnFate(fate Fate) func(cleanup) bool {
+	return func(c cleanup) bool { return c.fate == fate && c.process == f.ProcessCount }
+}
+
+// ListUndone returns the rounds by which this process has changed something after a failure. It leaves out the cleanup
+// within the way back, which is not about the phase that has failed first.
+func (f *State) ListUndone() []string {
+	return f.listCleanups(addressOfRound, func(c cleanup) bool {
+		return f.hasOwnFate(cleanupDone)(c) && !evaluate.BelongsTo(c.address, []string{f.WayBack.Task})
+	})
+}
+
+// ListFailedCleanup returns the tasks that have failed in this process, and are still due.
+func (f *State) ListFailedCleanup() []string {
+	return f.listCleanups(addressOfTask, f.hasOwnFate(CleanupFailed))
+}
+
+// ListSpared returns the rounds that this process has spared.
+func (f *State) ListSpared() []string {
+	return f.listCleanups(addressOfRound, f.hasOwnFate(CleanupSpared))
+}
+
+// ListSkippedCleanup returns the tasks that this process has skipped, and the sentences that say why.
+func (f *State) ListSkippedCleanup() (tasks, reasons []string) {
+	isSkipped := f.hasOwnFate(CleanupSkipped)
+	return f.listCleanups(addressOfTask, isSkipped), f.listCleanups(func(c cleanup) string { return c.why }, isSkipped)
+}
+
+// ListUnreachedDue returns the tasks that have failed in an earlier process, and that this process has not come to.
+func (f *State) ListUnreachedDue() []string {
+	named := f.listCleanups(addressOfTask, func(c cleanup) bool { return c.fate != cleanupDone && c.process == f.ProcessCount })
+	return f.listCleanups(addressOfTask, func(c cleanup) bool { return c.isDue && !evaluate.BelongsTo(c.address, named) })
+}
+
+// ListOvertakenDue returns the rounds that are still due although their phase has begun again. No process runs them,
+// because they would undo what the later attempt has done.
+func (f *State) ListOvertakenDue() []string {
+	return f.listCleanups(addressOfRound, func(c cleanup) bool { return c.isDue && c.attemptsAgo > 0 })
+}

@@ -1,0 +1,62 @@
+package runs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
+)
+
+// This file connects the runner with package next, which decides what a run does next.
+
+// position returns the walk as the decisions see it. Its methods that read the state need runner.mu; see decide.
+func (w *runWalk) position() next.Walk {
+	return next.Walk{State: w.state, Program: w.program, Prefix: w.prefix, Aborts: w.aborting, InWayBack: w.back != nil}
+}
+
+// closes reports whether the walk ends where the run had stopped.
+func (w *runWalk) closes() bool { return w.position().Closes() }
+
+// decide returns the answer to a question about the walk's present position.
+func decide[T any](w *runWalk, question func(next.Walk) T) T {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return question(w.position())
+}
+
+// causeOf classifies the error with which a walk has stopped. An error may have several tags; the most restrictive counts.
+func (r *runner) causeOf(ctx context.Context, err error) next.Cause {
+	isInterrupted := errors.Is(err, ErrInterrupted)
+	isUnknown := errors.Is(err, ErrUnknownEffect)
+	hasDrifted := errors.Is(err, errOtherPlaybook) || driftFindings(err) != nil
+	isMismatch := hasDrifted || errors.Is(err, errConflict) || errors.Is(err, errPaused)
+	switch {
+	case ctx.Err() != nil, errors.Is(err, ErrState), r.lostLease(ctx, err):
+		return next.Halted
+	case isInterrupted && (isUnknown || isMismatch):
+		return next.Halted
+	case isInterrupted:
+		return next.Interrupted
+	case isMismatch:
+		return next.Mismatch
+	case errors.Is(err, errLeft):
+		return next.AbortedAtOpenChange
+	case isUnknown:
+		return next.EffectUnknown
+	case errors.Is(err, errAborted):
+		return next.Aborted
+	}
+	return next.Failed
+}
+
+// withCause returns err as next.Walk.JudgeOpenChanges has corrected it, for the callers of its playbook.
+func withCause(err error, corrected next.Cause) error {
+	switch corrected {
+	case next.Aborted:
+		return errAborted
+	case next.AbortedAtOpenChange:
+		return errLeft
+	}
+	return engine.Tag(err, ErrUnknownEffect)
+}

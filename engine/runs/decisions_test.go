@@ -1,0 +1,182 @@
+package runs
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+)
+
+// These tests hold the decisions of package next against both the plan and the run of a resume or an abort.
+
+// story is a bench whose changes are named like their keys.
+type story struct {
+	*bench
+	p      *engine.Program
+	broken []string // keys whose changes fail
+	tried  []string // keys, in order
+	stopAt string   // the key after whose change the operator presses Ctrl-C
+	stop   chan struct{}
+}
+
+func newStory(t *testing.T) *story {
+	s := &story{bench: newBench(t)}
+	s.site.before = func(key string) error {
+		s.tried = append(s.tried, key)
+		if key == s.stopAt {
+			close(s.stop)
+		}
+		if slices.Contains(s.broken, key) {
+			return engine.Definite(errors.New("no room"))
+		}
+		return nil
+	}
+	return s
+}
+
+func (s *story) tasks(keys string) []*engine.Task {
+	return lists.Map(strings.Fields(keys), func(key string) *engine.Task { return s.add(key, key) })
+}
+
+func (s *story) phase(name, tasks, rescue, always string) *engine.Phase {
+	return &engine.Phase{Name: name, Tasks: s.tasks(tasks), Rescue: s.tasks(rescue), Always: s.tasks(always)}
+}
+
+// withWayBack gives a phase a way back whose first phase has no rescue, so that it commits.
+func (s *story) withWayBack(ph *engine.Phase) *engine.Phase {
+	back := task(callType, "back", map[string]engine.Expr{"source": str("back.hcl"), "way_back": str("go back")})
+	back.Call = &engine.Call{Source: "back.hcl", Bind: func(cty.Value, *engine.Scope) (*engine.Program, engine.Diagnostics) {
+		return s.program(s.phase("back", "halt old", "", "")), nil
+	}}
+	ph.Rescue = append(ph.Rescue, back)
+	return ph
+}
+
+// play runs one process, in which the changes with these keys fail. A key that ends with ^C is followed by Ctrl-C instead.
+func (s *story) play(operation, faults string) Outcome {
+	s.tried, s.broken, s.stopAt, s.stop = nil, nil, "", make(chan struct{})
+	for fault := range strings.FieldsSeq(faults) {
+		if key, stops := strings.CutSuffix(fault, "^C"); stops {
+			s.stopAt = key
+		} else {
+			s.broken = append(s.broken, fault)
+		}
+	}
+	ctx, options := s.t.Context(), ResumeOptions{StateDir: s.state, Stop: s.stop}
+	switch operation {
+	case "resume":
+		return Resume(ctx, s.p, s.env, s.record(), options)
+	case "abort":
+		return Abort(ctx, s.p, s.env, s.record(), options)
+	}
+	return Run(ctx, s.p, s.env, nil, RunOptions{StateDir: s.state, Stop: s.stop})
+}
+
+// planChanges returns the keys of the changes that the plan names as certain.
+func (s *story) planChanges(operation string) string {
+	makePlan := map[string]func() (*Plan, error){
+		"resume": func() (*Plan, error) { return PlanResume(s.t.Context(), s.p, s.env, s.record(), false) },
+		"abort":  func() (*Plan, error) { return PlanAbort(s.t.Context(), s.p, s.env, s.record(), false) },
+	}
+	plan, err := makePlan[operation]()
+	if err != nil {
+		return ""
+	}
+	certain := lists.Filter(plan.Entries, func(e Entry) bool { return e.Kind == TaskEntry && e.Needed && !e.Perhaps })
+	return strings.Join(lists.Map(certain, func(e Entry) string { return e.Args.GetAttr("key").AsString() }), " ")
+}
+
+func TestPlanAndRunDecideAlike(t *testing.T) {
+	plain := func(s *story) []*engine.Phase {
+		return []*engine.Phase{s.phase("first", "a", "", ""), s.phase("second", "b c", "undo", "tidy"), s.phase("third", "d e", "", "")}
+	}
+	withWayBack := func(s *story) []*engine.Phase {
+		phases := plain(s)
+		s.withWayBack(phases[1])
+		return phases
+	}
+	skippedWayBack := func(s *story) []*engine.Phase {
+		phases := withWayBack(s)
+		phases[1].When = lit(cty.False)
+		return phases
+	}
+	for name, c := range map[string]struct {
+		phases        func(*story) []*engine.Phase
+		faults        []string // of the run, and of each resume before the last process
+		resume, abort string   // the changes of the last process
+	}{
+		"a phase without cleanup":    {plain, []string{"e"}, "e", ""},
+		"a rescued phase":            {plain, []string{"c"}, "b c tidy d e", ""},
+		"a failed rescue":            {plain, []string{"c undo"}, "undo b c tidy d e", "undo"},
+		"a rescue that fails again":  {plain, []string{"b undo", "undo b"}, "undo b c tidy d e", "undo"},
+		"a failed always":            {plain, []string{"tidy"}, "tidy d e", "undo tidy"},
+		"before the way back":        {withWayBack, []string{"a"}, "a b c tidy d e", ""},
+		"Ctrl-C behind a way back":   {withWayBack, []string{"d^C"}, "e", "halt old"},
+		"Ctrl-C and a failed rescue": {withWayBack, []string{"b^C undo"}, "undo b c tidy d e", "undo halt old"},
+		"a finished way back":        {withWayBack, []string{"e"}, "", ""},
+		"an unfinished way back":     {withWayBack, []string{"e old"}, "old", "old"},
+		"a skipped way back":         {skippedWayBack, []string{"d^C"}, "e", ""},
+	} {
+		for operation, changes := range map[string]string{"resume": c.resume, "abort": c.abort} {
+			t.Run(name+"/"+operation, func(t *testing.T) {
+				s := newStory(t)
+				s.p = s.program(c.phases(s)...)
+				s.play("run", c.faults[0])
+				for _, faults := range c.faults[1:] {
+					s.play("resume", faults)
+				}
+				want(t, "the plan", s.planChanges(operation), changes)
+				s.play(operation, "")
+				want(t, "the run", strings.Join(s.tried, " "), changes)
+			})
+		}
+	}
+}
+
+// newTwiceFailed returns a story whose rescue has a task that is needed only if b was made in that attempt.
+func newTwiceFailed(t *testing.T) *story {
+	s := newStory(t)
+	ph := s.phase("only", "a b c", "undo", "")
+	ph.Rescue[0].When = expr{tasks: []string{"b"}, f: func(scope *engine.Scope) cty.Value {
+		return scope.Tasks["b"].GetAttr("status").Equals(cty.StringVal("ok"))
+	}}
+	s.p = s.program(ph)
+	wantCode(t, s.play("run", "c undo"), ExitFailed)
+	return s
+}
+
+func (s *story) hasWarned(text string) bool {
+	return slices.ContainsFunc(s.events, func(e Event) bool { return len(e.Diagnostics) > 0 && strings.Contains(e.Diagnostics[0].Detail, text) })
+}
+
+func TestCleanupThatFailedTwiceStaysDue(t *testing.T) {
+	t.Run("the next attempt fails earlier", func(t *testing.T) {
+		s := newTwiceFailed(t)
+		wantCode(t, s.play("resume", "undo a"), ExitFailed)
+		o := s.play("abort", "")
+		wantCode(t, o, ExitUnknown)
+		if !errors.Is(o.Err, ErrCleanupSkipped) || !strings.Contains(o.Failure.Cause, "task.undo") {
+			t.Errorf("got %v, want that the abort names task.undo", o.Err)
+		}
+	})
+	t.Run("the next attempt succeeds", func(t *testing.T) {
+		s := newTwiceFailed(t)
+		wantCode(t, s.play("resume", "undo"), ExitOK)
+		if !s.hasWarned("their phase has since begun again: task.undo.") {
+			t.Error("the run has ended without a word about task.undo")
+		}
+	})
+	t.Run("a later rescue does it", func(t *testing.T) {
+		s := newTwiceFailed(t)
+		wantCode(t, s.play("resume", "undo c"), ExitFailed)
+		wantCode(t, s.play("resume", ""), ExitOK)
+		if s.hasWarned("their phase has since begun again") {
+			t.Error("got a warning about a cleanup that is done")
+		}
+	})
+}
