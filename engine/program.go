@@ -342,6 +342,9 @@ type Scope struct {
 	Self   cty.Value            // this task's results; cty.NilVal but in postconditions and until
 	Error  cty.Value            // object({task, message}); cty.NilVal but in rescue
 	Plan   cty.Value            // object({versions, hosts}); cty.NilVal but in a headline
+	// Chosen has, for a resumed run, the results that replace those of Tasks where a task chooses its host, its rounds
+	// and its arguments. The engine makes that replacement, so an Expr ignores it.
+	Chosen map[string]cty.Value
 	// Kept is where an Expr keeps values that depend on Tasks alone, for the rounds of one loop:
 	// Tasks does not change meanwhile. Nil keeps none.
 	Kept *sync.Map

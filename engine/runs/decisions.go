@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
 )
@@ -23,6 +25,11 @@ func decide[T any](w *runWalk, question func(next.Walk) T) T {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return question(w.position())
+}
+
+// keepChoices sets s.Chosen for the next task. No round that shares s may be running.
+func (w *runWalk) keepChoices(s *engine.Scope) {
+	s.Chosen = decide(w, func(w next.Walk) map[string]cty.Value { return w.Choices(s) })
 }
 
 // causeOf classifies the error with which a walk has stopped. An error may have several tags; the most restrictive counts.

@@ -253,6 +253,7 @@ func (p *runPhase) restoreResults(ctx context.Context, t *engine.Task, s *engine
 	if t.Looping() {
 		results = restored.AsValueMap()
 	}
+	p.keepChoices(s)
 	rounds, _, _ := evaluate.ResumedRounds(t, address, s, keys) // without rounds, the results stay unknown
 	for _, r := range rounds {
 		recorded, ok := results[r.Key]

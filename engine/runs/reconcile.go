@@ -98,7 +98,7 @@ func (x *taskRun) checkArguments() error {
 	if ds.HasErrors() {
 		return engine.Tag(ds, errOtherPlaybook)
 	}
-	now, ds := x.t.Args.Bind(s)
+	now, ds := evaluate.BindArguments(x.t, s)
 	if ds.HasErrors() {
 		return engine.Tag(ds, errOtherPlaybook)
 	}
@@ -182,10 +182,18 @@ func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
 		}
 		return x.t.Type.Report(x.plain, state), nil
 	})
-	if err == nil {
-		x.emitDone(nil, nil)
+	if err != nil {
+		return cty.NilVal, err
 	}
-	return v, err
+	stored, err := x.encodeResults(v)
+	if err != nil {
+		return cty.NilVal, err
+	}
+	if err := x.record(history.ReadingLine{T: "reading", Task: x.address, Results: stored, At: x.env.now()}); err != nil {
+		return cty.NilVal, err
+	}
+	x.emitDone(nil, nil)
+	return v, nil
 }
 
 // settleOpen finds out whether a change took effect that an earlier process began and did

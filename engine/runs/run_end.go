@@ -121,9 +121,9 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 
 // recordDone records the task's end. The task is reported as done only after that.
 func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, advance func(*world.World)) error {
-	v, err := journal.Encode(redact.MarkResults(x.scrub, x.t.Type, x.markUnstored(results)))
+	v, err := x.encodeResults(results)
 	if err != nil {
-		return fmt.Errorf("its results cannot be recorded: %w", err)
+		return err
 	}
 	line := history.DoneLine{
 		T: "done", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
@@ -159,6 +159,15 @@ func (x *taskRun) recordWithMembers(line history.DoneLine, advance func(*world.W
 	line.Members = x.membersAfter(advance)
 	x.effects.told[x.address] = true
 	return x.recordLocked(line)
+}
+
+// encodeResults returns what the run journal keeps of the task's results.
+func (x *taskRun) encodeResults(results cty.Value) (journal.Value, error) {
+	v, err := journal.Encode(redact.MarkResults(x.scrub, x.t.Type, x.markUnstored(results)))
+	if err != nil {
+		return v, fmt.Errorf("its results cannot be recorded: %w", err)
+	}
+	return v, nil
 }
 
 // markUnstored marks the results that the run journal has to leave out, although they are not sensitive values: the

@@ -50,8 +50,9 @@ func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
 
 func (w *runWalk) evalOutputs(s *engine.Scope) ([]PlannedOutput, error) {
 	var outs []PlannedOutput
+	w.keepChoices(s)
 	for _, o := range w.program.Outputs {
-		v, ds := o.Value.Eval(s)
+		v, ds := o.Value.Eval(evaluate.Choosing(s))
 		if ds.HasErrors() {
 			return nil, ds
 		}

@@ -24,6 +24,7 @@ import (
 // runTask runs all rounds of a task and puts their results into s.
 func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Place, s *engine.Scope) error {
 	address := p.prefix + "task." + t.Name
+	p.keepChoices(s)
 	p.mu.Lock()
 	before, begun := p.state.Loops[address]
 	p.mu.Unlock()
@@ -224,6 +225,10 @@ func (x *taskRun) checkWhen() (bool, error) {
 	if _, begun := x.openIntent(); x.t.When == nil || begun || x.runsAgain {
 		return false, nil // a task that was begun is always finished
 	}
+	d := decide(x.runWalk, func(w next.Walk) next.Decision { return w.Condition(x.t, x.scope) })
+	if err := d.Err(); err != nil {
+		return false, engine.Tag(err, errPaused)
+	}
 	v, ds := x.t.When.Eval(x.scope)
 	if ds.HasErrors() {
 		return false, ds
@@ -254,7 +259,7 @@ func (x *taskRun) skipTask() error {
 
 // bindArguments evaluates the arguments and checks everything that needs no host or cluster.
 func (x *taskRun) bindArguments() error {
-	args, ds := x.t.Args.Bind(x.scope)
+	args, ds := evaluate.BindArguments(x.t, x.scope)
 	if ds.HasErrors() {
 		return ds
 	}

@@ -49,7 +49,7 @@ func LoopRounds(t *engine.Task, address string, s *engine.Scope) (rs []Round, kn
 	if over == nil {
 		over = t.ForEach
 	}
-	v, ds := over.Eval(s)
+	v, ds := over.Eval(Choosing(s))
 	if ds.HasErrors() {
 		return nil, false, ds
 	}
@@ -140,7 +140,7 @@ func elementName(elem cty.Value) cty.Value {
 // known is false in a plan where that is known only during the run.
 func TargetHost(t *engine.Task, s *engine.Scope) (host string, in *engine.Scope, known bool, ds engine.Diagnostics) {
 	if t.On != nil {
-		v, ds := t.On.Eval(s)
+		v, ds := t.On.Eval(Choosing(s))
 		if ds.HasErrors() {
 			return "", s, false, ds
 		}

@@ -55,6 +55,12 @@ func (f *State) MembersAddedBy(tasks []string) map[string]memberLine {
 	return still
 }
 
+// ExpectsMember reports whether a text is the name or the ID of a member of the run's cluster.
+func (f *State) ExpectsMember(text string) bool {
+	_, isOwn := f.Own[text]
+	return isOwn || (f.Members != nil && slices.ContainsFunc(f.Members.Members, func(m memberLine) bool { return m.Name == text }))
+}
+
 // KnowsOwnMembers reports whether the run can distinguish its own members from others.
 func (f *State) KnowsOwnMembers() bool { return f.Own != nil && f.Members != nil && !f.Replaced }
 

@@ -60,7 +60,9 @@ type State struct {
 	Last         time.Time
 	phase        string
 
-	cleanups          []cleanup // in the order of their last fates
+	cleanups          []cleanup            // in the order of their last fates
+	readings          map[string][]reading // by round, the oldest first
+	begunAt           map[string]int       // the line at which each change or loop was begun, since its phase began last
 	lines             []json.RawMessage
 	sent              map[string]sending
 	doneBy            map[string]int // the number of the process that has written each line of Done
@@ -76,6 +78,7 @@ func NewState() *State {
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
 		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
 		previous: map[string]failedPhase{}, sent: map[string]sending{}, doneBy: map[string]int{},
+		readings: map[string][]reading{}, begunAt: map[string]int{},
 	}
 }
 
@@ -106,7 +109,7 @@ func readLinesOfEnded(payloads []json.RawMessage) (*State, error) {
 		return ReadLines(payloads)
 	}
 	few := lists.Filter(payloads, func(p json.RawMessage) bool {
-		return !slices.Contains([]string{"intent", "done", "fail", "loop", "answer", "cluster", "gone", "spare", "edit"}, KindOf(p))
+		return !slices.Contains([]string{"intent", "done", "fail", "loop", "answer", "cluster", "gone", "spare", "edit", "reading"}, KindOf(p))
 	})
 	f, err := ReadLines(few)
 	if err == nil {
@@ -159,6 +162,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 		return DecodeLine(p, func(l IntentLine) {
 			delete(f.failing, l.Task)
 			f.noteTrace(l)
+			f.noteChoice(l)
 			f.sent[l.Task] = sending{first: cmp.Or(f.sent[l.Task].first, f.ProcessCount), last: f.ProcessCount}
 			f.Open[l.Task], f.Args[l.Task] = l, l.Args
 			f.notePhase(l.Task, l.Phase)
@@ -176,12 +180,14 @@ func (f *State) AddLine(p json.RawMessage) error {
 			f.noteEdits(l)
 			f.addDone(l)
 			f.noteCleanupDone(l)
+			f.noteChoice(l)
 		})
 	case "fail":
 		return DecodeLine(p, func(l FailLine) {
 			f.addFailure(l, l.status())
 			f.noteEdits(l)
 			f.noteTrace(l)
+			f.noteChoice(l)
 			f.noteMembersChange(l.Task, l.Members)
 			if l.Effect == EffectNone {
 				// Since an earlier process began it, more than this may have changed.
@@ -201,6 +207,8 @@ func (f *State) AddLine(p json.RawMessage) error {
 		return DecodeLine(p, f.addWayBack)
 	case "cleanup":
 		return DecodeLine(p, f.addCleanup)
+	case "reading":
+		return DecodeLine(p, f.addReading)
 	case "gone":
 		return DecodeLine(p, f.markLost)
 	case "cluster":
@@ -214,6 +222,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 		return DecodeLine(p, func(l LoopLine) {
 			f.Loops[l.Task] = append([]string{}, l.Keys...)
 			f.noteCleanupLoop(l)
+			f.noteChoice(l)
 		})
 	case "answer":
 		return DecodeLine(p, func(l AnswerLine) {

@@ -20,11 +20,13 @@ import (
 
 // failedPhase is what is recorded about the tasks of a phase when it fails.
 type failedPhase struct {
-	line   PhaseLine // that has ended the attempt
-	done   map[string]DoneLine
-	order  []string
-	loops  map[string][]string
-	traces map[string]trace // set when the phase begins again
+	line  PhaseLine // that has ended the attempt
+	done  map[string]DoneLine
+	order []string
+	loops map[string][]string
+	// These are set when the phase begins again.
+	traces  map[string]trace
+	begunAt map[string]int
 }
 
 // changeState updates what is recorded about a phase's tasks after a new state of the phase.
@@ -39,12 +41,15 @@ func (f *State) changeState(l, before PhaseLine) {
 		}
 		f.ageCleanups(before.Tasks, 1)
 		previous.traces = deleteTasks(f.traces, before.Tasks)
+		previous.begunAt = deleteTasks(f.begunAt, before.Tasks)
 		f.previous[l.Key] = previous
 		delete(f.Failed, l.Key)
 	case l.State == PhaseFailed && before.State == PhaseBegun: // the attempt is withdrawn
 		f.forgetPhase(l)
 		f.Failed[l.Key] = f.previous[l.Key]
 		maps.Copy(f.traces, f.previous[l.Key].traces)
+		deleteTasks(f.begunAt, l.Tasks)
+		maps.Copy(f.begunAt, f.previous[l.Key].begunAt)
 		f.ageCleanups(l.Tasks, -1)
 	case l.State == PhaseFailed:
 		f.forgetPhase(l)

@@ -49,6 +49,7 @@ func (f *State) addWayBack(l WayBackLine) {
 	deleteTasks(f.Open, tasks)
 	deleteTasks(f.Loops, tasks)
 	deleteTasks(f.traces, tasks)
+	deleteTasks(f.begunAt, tasks)
 	deleteTasks(f.Phases, tasks)
 	deleteTasks(f.Failed, tasks)
 	deleteTasks(f.earlier, tasks)

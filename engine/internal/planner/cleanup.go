@@ -52,7 +52,7 @@ func (w *planWalk) startsMember(t *engine.Task, host, address string, s *engine.
 	if h := w.world.Hosts[host]; h == nil || h.Units[unit] != "stopped" || t.Type.Role != engine.Plain {
 		return false
 	}
-	args, ds := t.Args.Bind(s)
+	args, ds := evaluate.BindArguments(t, s)
 	if ds.HasErrors() {
 		return false
 	}

@@ -215,7 +215,7 @@ func resultsOf(t *engine.Task, planned *Entry) cty.Value {
 
 // bindOrUnknown returns the arguments of a task. If they are invalid, each is unknown.
 func bindOrUnknown(t *engine.Task, s *engine.Scope) cty.Value {
-	args, ds := t.Args.Bind(s)
+	args, ds := evaluate.BindArguments(t, s)
 	if !ds.HasErrors() && t.Type.Check(args) == nil {
 		return args
 	}

@@ -167,7 +167,7 @@ func (w *planWalk) prepareCertain(t *engine.Task, e *Entry, s *engine.Scope) (ob
 			return nil, false
 		}
 	}
-	args, ds := t.Args.Bind(s)
+	args, ds := evaluate.BindArguments(t, s)
 	if ds.HasErrors() || !args.IsWhollyKnown() || t.Type.Check(args) != nil || w.env.Containment.WhyLeftOut(w.program, t.Type, host, args) != "" {
 		return nil, false
 	}

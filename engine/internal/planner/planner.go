@@ -310,8 +310,9 @@ func (m *planner) assume(line any) {
 
 func (w *planWalk) planOutputs(s *engine.Scope) ([]PlannedOutput, error) {
 	var outs []PlannedOutput
+	s.Chosen = w.position().Choices(s)
 	for _, o := range w.program.Outputs {
-		v, ds := o.Value.Eval(s)
+		v, ds := o.Value.Eval(evaluate.Choosing(s))
 		if err := w.stopOnErrors(ds); err != nil {
 			return nil, err
 		}

@@ -20,6 +20,7 @@ import (
 func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) (err error) {
 	address := w.prefix + "task." + t.Name
 	defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { err = w.stopPlan(nil, d) })
+	s.Chosen = w.position().Choices(s)
 	rs, known, ds := evaluate.ResumedRounds(t, address, s, w.past.Loops[address])
 	if err := w.stopOnErrors(ds); err != nil {
 		return err
@@ -182,7 +183,11 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 	host, s, hostKnown, hds := evaluate.TargetHost(t, r.Scope)
 	e.Host, e.Perhaps = host, perhaps
 	e.Timeout, e.Parallel = plannedTimeout(t, s), parallelRounds(t, s)
-	if t.When != nil {
+	_, isLeftOpen := w.past.LeftOpen(r.Address) // a task that was begun is always finished
+	if t.When != nil && !isLeftOpen {
+		if err := w.position().Condition(t, s).Err(); err != nil {
+			return cty.NilVal, w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeDrift, "Changed since the run stopped", evaluate.Sentence(err.Error()), r.Address, t.When))
+		}
 		v, ds := t.When.Eval(s)
 		if err := w.stopOnErrors(ds); err != nil {
 			return cty.NilVal, err
@@ -201,7 +206,7 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 	if err := w.stopOnErrors(hds); err != nil {
 		return cty.NilVal, err
 	}
-	args, ds := t.Args.Bind(s)
+	args, ds := evaluate.BindArguments(t, s)
 	if err := w.stopOnErrors(ds); err != nil {
 		return cty.NilVal, err
 	}

@@ -1,0 +1,105 @@
+package evaluate
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// A resumed run may have two values of one result; see next/choices.go. This file says which expression gets which.
+//
+//	the value that was chosen   on, on_each, for_each, arguments, outputs
+//	the present value           when, conditions, assertions, until, arguments that are true or false,
+//	                            and the states that a task waits for
+
+// Choosing returns the scope for the expressions that choose.
+func Choosing(s *engine.Scope) *engine.Scope {
+	if len(s.Chosen) == 0 {
+		return s
+	}
+	return s.With(func(c *engine.Scope) {
+		c.Tasks = maps.Clone(s.Tasks)
+		maps.Copy(c.Tasks, s.Chosen)
+		c.Kept = nil // its values follow from other results
+	})
+}
+
+// ChoosesBy reports whether the task's host, rounds or arguments depend on a result of another task.
+func ChoosesBy(t *engine.Task, other, result string) bool {
+	choices := []engine.Expr{t.On, t.OnEach, t.ForEach}
+	for _, a := range t.Type.Args {
+		if t.Args != nil && a.Type != cty.Bool {
+			choices = append(choices, t.Args.Expr(a.Name))
+		}
+	}
+	return slices.ContainsFunc(choices, func(e engine.Expr) bool { return ExprUses(e, other, []string{result}) })
+}
+
+// BindArguments evaluates the arguments of a task.
+func BindArguments(t *engine.Task, s *engine.Scope) (cty.Value, engine.Diagnostics) {
+	present, presentErrors := t.Args.Bind(s)
+	if len(s.Chosen) == 0 || t.Type.Role == engine.Assert {
+		return present, presentErrors
+	}
+	chosen, ds := t.Args.Bind(Choosing(s))
+	if ds.HasErrors() {
+		return chosen, ds
+	}
+	plain, _ := chosen.UnmarkDeep()
+	waits := t.Type.Waits(plain)
+	attrs := Attributes(chosen)
+	for name, v := range attrs {
+		isState := v.Type() == cty.Bool || (waits && !isText(v.Type()))
+		isOfCall := t.Call != nil && len(listBooleans(v)) > 0
+		switch {
+		case !isState && !isOfCall, !usesChosen(t.Args.Expr(name), s):
+		case presentErrors.HasErrors():
+			return present, presentErrors
+		case isState:
+			attrs[name] = present.GetAttr(name)
+		default:
+			attrs[name] = withBooleansOf(v, present.GetAttr(name))
+		}
+	}
+	return cty.ObjectVal(attrs), ds
+}
+
+func usesChosen(e engine.Expr, s *engine.Scope) bool {
+	return e != nil && slices.ContainsFunc(e.Tasks(), func(name string) bool {
+		_, isChosen := s.Chosen[name]
+		return isChosen
+	})
+}
+
+func isText(ty cty.Type) bool {
+	return ty == cty.String || (ty.IsCollectionType() && ty.ElementType() == cty.String)
+}
+
+// listBooleans returns the names of the attributes that are true or false, if v is an object.
+func listBooleans(v cty.Value) (names []string) {
+	if !v.Type().IsObjectType() || !v.IsKnown() || v.IsNull() {
+		return nil
+	}
+	for name, ty := range v.Type().AttributeTypes() {
+		if ty == cty.Bool {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// withBooleansOf returns the values for a called playbook, with the present value of each permission or condition.
+func withBooleansOf(chosen, present cty.Value) cty.Value {
+	plain, marks := chosen.Unmark()
+	attrs := plain.AsValueMap()
+	for _, name := range listBooleans(chosen) {
+		attrs[name] = cty.UnknownVal(cty.Bool)
+		if hasAttribute(present, name) {
+			attrs[name] = present.GetAttr(name)
+		}
+	}
+	return cty.ObjectVal(attrs).WithMarks(marks)
+}
