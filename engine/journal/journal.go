@@ -137,11 +137,12 @@ func Open(dir string) (*Journal, []json.RawMessage, *Repair, error) {
 	if err := lockForWriting(f); err != nil {
 		return nil, nil, nil, closeAfter(f, err)
 	}
+	count := readCount(dir)
 	data, err := io.ReadAll(f)
 	if err != nil {
 		return nil, nil, nil, closeAfter(f, err)
 	}
-	l, err := loadSupported(data)
+	l, err := loadCounted(data, count)
 	if err != nil {
 		return nil, nil, nil, closeAfter(f, err)
 	}
@@ -170,11 +171,12 @@ func Read(dir string) ([]json.RawMessage, error) {
 		return nil, err
 	}
 	defer f.Close() // read only
+	count := readCount(dir)
 	data, err := io.ReadAll(f)
 	if err != nil {
 		return nil, err
 	}
-	l, err := loadSupported(data)
+	l, err := loadCounted(data, count)
 	return l.Payloads, err
 }
 
@@ -217,6 +219,7 @@ func (j *Journal) Append(record any) error {
 		return j.failure
 	}
 	j.seq, j.crc, j.size = j.seq+1, crc, j.size+int64(len(line))
+	noteCount(j.dir, j.seq)
 	if j.ended = recordType(payloadOf(line)) == "end"; j.ended {
 		giveUpSpace(j.dir)
 	}

@@ -114,6 +114,7 @@ func TestFullDiskAfterRepair(t *testing.T) {
 		if err := os.WriteFile(path, whole[:len(whole)-cut], 0o600); err != nil {
 			t.Fatal(err)
 		}
+		noteCount(dir, 2) // the last append has not ended
 		j, before, _, err := Open(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -166,6 +167,11 @@ func TestTruncatedAnywhere(t *testing.T) {
 		if cut < len(whole) && whole[cut] == '\n' {
 			sound++ // complete but for the line feed
 		}
+		noteCount(dir, uint64(sound+1))
+		if _, err := Read(dir); !errors.As(err, new(*CorruptError)) {
+			t.Fatalf("cut at %d after a further record was on disk: got %v, want damage", cut, err)
+		}
+		noteCount(dir, uint64(sound))
 		j, got, repair, err := Open(dir)
 		if err != nil {
 			t.Fatalf("cut at %d: %v", cut, err)

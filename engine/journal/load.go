@@ -33,6 +33,15 @@ func (e *CorruptError) Error() string {
 // interrupted append leaves without its line feed, is left out; Good is then less than
 // len(data). Any other damage is a *CorruptError.
 func Load(data []byte) (Loaded, error) {
+	l, err := loadBeginning(data)
+	if err != nil {
+		return Loaded{}, err
+	}
+	return l, nil
+}
+
+// loadBeginning is Load, but also returns the lines before any damage.
+func loadBeginning(data []byte) (Loaded, error) {
 	var l Loaded
 	for n := uint64(1); l.Good < len(data); n++ {
 		line, _, ended := bytes.Cut(data[l.Good:], []byte("\n"))
@@ -40,9 +49,9 @@ func Load(data []byte) (Loaded, error) {
 		switch {
 		case why == "":
 		case ended:
-			return Loaded{}, &CorruptError{Line: int(n), Why: why}
+			return l, &CorruptError{Line: int(n), Why: why}
 		case l.changedEnd(n, line):
-			return Loaded{}, &CorruptError{Line: int(n), Why: "the end of the line was changed"}
+			return l, &CorruptError{Line: int(n), Why: "the end of the line was changed"}
 		default:
 			return l, nil
 		}

@@ -44,6 +44,8 @@ func TestSyncOrder(t *testing.T) {
 		# Append, and Tear.
 		write state/runs/r/journal
 		sync state/runs/r/journal
+		create state/runs/r/count
+		truncate state/runs/r/count
 		write state/runs/r/journal
 
 		# Open cuts the torn line only when the copy is on disk.

@@ -12,5 +12,6 @@ func Write(dir string, payloads []json.RawMessage) error {
 	if err := MakeDir(dir); err != nil {
 		return err
 	}
+	noteCount(dir, 0) // an earlier copy may have had more records
 	return os.WriteFile(filepath.Join(dir, fileName), Save(payloads), 0o600)
 }

@@ -263,3 +263,6 @@ type (
 func ScrubJSON(documents string, scrub func(string) string) string {
 	return redact.JSON(documents, scrub)
 }
+
+// DamagedError is the error of OpenRun for a run whose run journal is damaged or missing.
+type DamagedError = history.DamagedError

@@ -9,7 +9,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
-	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -41,7 +40,7 @@ func PlanAbort(ctx context.Context, p *engine.Program, env Env, r *Record, accep
 func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, accept, closes bool) (*Plan, error) {
 	payloads, err := journal.Read(r.Dir)
 	if err != nil {
-		return nil, outcome.Errorf(ErrState, "run %s: %w", r.Identity.ID, err)
+		return nil, history.ExplainUnreadable(r.Dir, r.Identity.ID, err)
 	}
 	left := newRunner(p, env, nil, nil)
 	if left.state, err = history.Replay(payloads); err != nil {

@@ -29,6 +29,9 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 	if m.start.Action == next.OnlyHooks {
 		return m.finishClosedRun(ctx)
 	}
+	if m.start.Title != "" {
+		m.warn(m.start.Warning())
+	}
 	m.losses = slices.Concat(m.state.Head.Losses, opts.Losses)
 	return m.run(ctx)
 }
@@ -52,7 +55,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	m.dir = r.Dir
 	j, payloads, repair, err := journal.Open(r.Dir)
 	if err != nil {
-		return nil, lock.Release, over(journalError(err, p.Cluster.Name, r.Identity.ID))
+		return nil, lock.Release, over(journalError(err, p.Cluster.Name, r))
 	}
 	release = func() {
 		_ = j.Close() // every record is on disk already
@@ -93,11 +96,11 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	return m, release, nil
 }
 
-func journalError(err error, cluster, id string) error {
+func journalError(err error, cluster string, r *Record) error {
 	if errors.Is(err, journal.ErrLocked) {
-		return &LockedError{Cluster: cluster, Holder: Holder{RunID: id}}
+		return &LockedError{Cluster: cluster, Holder: Holder{RunID: r.Identity.ID}}
 	}
-	return engine.Tag(err, ErrState)
+	return history.ExplainUnreadable(r.Dir, r.Identity.ID, err)
 }
 
 // endedOutcome returns the outcome of resuming or aborting a run that has ended.

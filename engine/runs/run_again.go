@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -82,6 +84,25 @@ func (x *taskRun) confirmSecondRun(ctx context.Context) (isDone bool, err error)
 	})
 	x.mayRepeat = err == nil && !isDone
 	return isDone, err
+}
+
+// confirmDespiteEnd asks once before a change, if the hosts know that the run has ended.
+func (x *taskRun) confirmDespiteEnd(ctx context.Context) error {
+	if x.start.Action != next.AskFirst || !x.isChange() || x.inHook() {
+		return nil
+	}
+	x.despiteEnd.Do(func() {
+		_, x.despiteEnd.err = x.decide(ctx, x.start.Title, Question{
+			Text: x.start.Reason + " Continue with " + x.address + "?", Typed: "continue the ended run",
+		})
+	})
+	return x.despiteEnd.err
+}
+
+// answeredOnce is the answer to a question that a process asks only once.
+type answeredOnce struct {
+	sync.Once
+	err error
 }
 
 // forbidsRepetition reports whether the task is a command with repeatable = false.

@@ -199,6 +199,9 @@ func (x *taskRun) runUnfinished(ctx context.Context) (cty.Value, error) {
 	if err := x.checkAgainstPlan(nil); err != nil {
 		return cty.NilVal, err
 	}
+	if err := x.confirmDespiteEnd(ctx); err != nil {
+		return cty.NilVal, err
+	}
 	if err := x.recordOutside(); err != nil {
 		return cty.NilVal, err
 	}

@@ -51,6 +51,7 @@ type runner struct {
 	began            time.Time
 	outside          next.Others
 	start            next.Decision // of a resume or an abort
+	despiteEnd       answeredOnce  // see confirmDespiteEnd
 	losses           []engine.Loss // that the operator has to confirm before the first task
 	skipsHooks       bool
 	hooks            hookRuns

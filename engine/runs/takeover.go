@@ -172,6 +172,9 @@ func (r *runner) learnOfOthers(record *Record, notes []Note, stateDir string) {
 	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, record.Identity.ID), findLaterCopy(record.Dir, notes))
 	r.outside.TakenOverBy = by
 	history.RememberTakeover(record.Dir, by)
+	if n, _ := findNote(notes, record.Identity.ID); lease.IsClosed(n) {
+		r.outside.NotedEnd = n.End
+	}
 }
 
 // checkNotes decides under the run lock whether a run may be resumed or aborted, and sets r.start.

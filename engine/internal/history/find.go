@@ -233,7 +233,7 @@ func readRunIn(stateDir, id string, readLines func([]json.RawMessage) (*State, e
 	dir := Folder(stateDir, id)
 	payloads, err := journal.Read(dir)
 	if err != nil {
-		return nil, outcome.Errorf(outcome.ErrState, "run %s: %w", id, err)
+		return nil, ExplainUnreadable(dir, id, err)
 	}
 	f, err := readLines(payloads)
 	if err != nil {

@@ -36,6 +36,7 @@ const (
 	Refuse   Action = "refuse"
 	Close    Action = "close"
 
+	AskFirst  Action = "ask before the first change"
 	OnlyHooks Action = "only run hooks"
 	OnlyClose Action = "only close"
 	StayOpen  Action = "stay open"

@@ -14,16 +14,23 @@ type Others struct {
 	// RepeatedBy is the ID of a later run that has done the same job; "" if there is none. After an interruption,
 	// people often type the same command again, and close the first run later.
 	RepeatedBy string
+	// NotedEnd is how the run has ended for good according to the notes on the hosts, such as "ok"; "" if they know of no end.
+	NotedEnd string
 }
 
 // Start decides how a resume or an abort begins.
 //
 //   - Continue: it walks through the playbook.
+//   - AskFirst: it walks, but the operator has to confirm any change, because the run journal may have lost its end.
+//     A process that is killed between its note and its last line leaves the same state, and has no change left.
 //   - OnlyHooks: the run has ended, and only the after tasks of its hooks are left.
-//   - OnlyClose: the abort runs no cleanup and no way back, because they would undo the work of another run.
+//   - OnlyClose: the abort runs no cleanup and no way back, because they would undo the work of another run,
+//     or work that the run journal lacks.
 //   - Refuse: the run cannot be resumed.
 func Start(s *history.State, aborts bool, others Others) Decision {
 	id := s.Head.ID
+	hasEndedUnrecorded := others.NotedEnd != "" && s.WayBack.State != history.WayBackDone
+	doubt := fmt.Sprintf("According to the hosts, this run has ended as %q. Its run journal has no end, so it may have lost records.", others.NotedEnd)
 	switch {
 	case s.End != nil:
 		return Decision{Action: OnlyHooks, Reason: "the run has ended"}
@@ -38,6 +45,11 @@ func Start(s *history.State, aborts bool, others Others) Decision {
 	case others.RepeatedBy != "" && aborts:
 		return Decision{Action: OnlyClose, Title: "A later run has done this job", Reason: "Run " + others.RepeatedBy +
 			" has since completed the same playbook. So the abort undoes nothing, and only closes this run."}
+	case hasEndedUnrecorded && aborts:
+		return Decision{Action: OnlyClose, Title: "The run has already ended", Reason: doubt + " So the abort undoes nothing, and only closes this run."}
+	case hasEndedUnrecorded:
+		return Decision{Action: AskFirst, Title: "The run has already ended", Reason: doubt + " A change that seems to be left may have been made. " +
+			advice.Inline("abort", id) + " closes the run without any rescue or rollback."}
 	}
 	return Decision{Action: Continue, Reason: "the run is open"}
 }

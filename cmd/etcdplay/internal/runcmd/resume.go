@@ -1,10 +1,18 @@
 package runcmd
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 func resumeCommand(ui *console.Console) *cobra.Command {
@@ -70,10 +78,38 @@ func continueRun(ui *console.Console, cmd *cobra.Command, req *operation.Request
 	console.AddAnswerFlags(cmd, req)
 	console.AddHookFlag(cmd, req)
 	cmd.Flags().StringArrayVar(&req.Vars, "var", nil, "change a timeout, or set a sensitive variable again, `NAME=VALUE`; may be repeated")
-	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
-		if req.Past, err = ui.Site.OpenRun(args...); err != nil {
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		req.Past, err = ui.Site.OpenRun(args...)
+		if damaged, isDamaged := errors.AsType[*runs.DamagedError](err); isDamaged && req.Abort {
+			return closeDamaged(cmd.Context(), ui, damaged, *req)
+		}
+		if err != nil {
 			return err
 		}
 		return ui.Play(*req)
 	}
+}
+
+// closeDamaged is the abort of a run whose run journal cannot be believed.
+func closeDamaged(ctx context.Context, ui *console.Console, damaged *runs.DamagedError, req operation.Request) error {
+	ui.Findings(engine.Diagnostics{{
+		Severity: engine.Warning, Summary: "The run journal is damaged",
+		Detail: fmt.Sprintf("Run %s: %v. It is not known how far the run has come, so the abort runs no rescue, no rollback and no hook, "+
+			"and only closes the run. The run's changes stay in place.", damaged.RunID, damaged.Cause),
+	}}, nil)
+	if req.Dry {
+		return nil
+	}
+	if !req.Yes && ui.CanAsk() {
+		if err := ui.Confirm(ctx, "Close the run?", "Nothing was done."); err != nil {
+			return err
+		}
+	}
+	copied, err := damaged.CloseRun(ui.Site.User(), time.Now())
+	if err != nil {
+		return err
+	}
+	ui.Notice("summary", "", fmt.Sprintf("Run %s is closed. The damaged run journal is kept as %s. To see the state of the cluster, run %s.",
+		damaged.RunID, copied, advice.Inline("check")))
+	return nil
 }
