@@ -86,7 +86,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	if err := b.readFiles(&src); err != nil {
 		return nil, err
 	}
-	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound) && !s.IsOfScenario(b.Bound)
+	b.Identity.Rehearsal = b.isRehearsal(&src)
 	src.Vars = src.listVars(b.playbook)
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	b.makePathsAbsolute(&src)
@@ -131,6 +131,11 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		}
 	}
 	return b, nil
+}
+
+// isRehearsal is false for a scenario, whose commands behave like those on the real cluster.
+func (b *Binding) isRehearsal(src *Source) bool {
+	return src.Rehearsed || (site.IsRehearsal(b.Bound) && !b.site.IsOfScenario(b.Bound))
 }
 
 // bindValues binds the playbook to its values, with the hosts of any member IDs among them.
@@ -224,7 +229,7 @@ func (b *Binding) readFiles(src *Source) (err error) {
 // choosePlaybook takes the file that the inventory has for the playbook's name. A past run, a saved plan, a job
 // and a rehearsal have made that choice before.
 func (b *Binding) choosePlaybook(src *Source) (err error) {
-	if src.Past != nil || src.saved != nil || src.job != nil || src.Rehearsed || site.IsRehearsal(b.Bound) {
+	if src.Past != nil || src.saved != nil || src.job != nil || b.isRehearsal(src) {
 		return nil
 	}
 	named := src.Playbook
