@@ -22,6 +22,9 @@ const (
 	newGeneration = "-new-generation"
 )
 
+// rotatedMark is a file that appears when the secrets rotate.
+const rotatedMark = "control/rotated"
+
 // gate is a moment that step.sh has recorded.
 type gate struct {
 	side string // "before" or "after" the effect
@@ -30,6 +33,10 @@ type gate struct {
 }
 
 func (g gate) isEffect() bool { return g.side == "after" && (g.kind == "change" || g.kind == "create") }
+
+func (g gate) beginsChange() bool {
+	return g.side == "before" && slices.Contains([]string{"change", "create", "note"}, g.kind)
+}
 
 func taskOf(step string) string {
 	name, _, _ := strings.Cut(step, ".")
@@ -72,13 +79,18 @@ func (o *operator) unhide() {
 }
 
 func (o *operator) rotateSecrets() {
-	o.note("# the rotating secrets change")
+	o.note("# the rotating secrets and the readings change")
+	o.site.write(o.t, rotatedMark, "")
 	o.site.write(o.t, "control/generation", newGeneration)
+}
+
+func (o *operator) isOfHook(step string) bool {
+	return strings.Contains(o.playbook.hooks, `"`+step+`"`)
 }
 
 // misspell puts a typo into a command or URL of the playbook.
 func (o *operator) misspell() (correct func()) {
-	at := o.drawGate(func(g gate) bool { return g.kind == "change" && !strings.Contains(o.playbook.hooks, `"`+g.step+`"`) })
+	at := o.drawGate(func(g gate) bool { return g.kind == "change" && !o.isOfHook(g.step) })
 	name := taskOf(at.step)
 	o.note("# fault: task.%s has a typo during the first run", name)
 	typo := strings.NewReplacer(`"change", "`+name, `"typo", "`+name, "/change/"+name, "/typo/"+name)

@@ -12,12 +12,13 @@ func taskFeatures() []feature {
 		itemLoop, hostLoop, parallelLoop, fileAndReload, fileOnHosts, templateFile, movedFile,
 		declaredSecret, markedSecret, decodedSecret, rotatingSecret, fragment, call, provenCommand, fileAndReload,
 		ignoredFailure, message, commandAndHandler, volatileRead, computedValue, productLoop, unitReload,
+		question, changingReading, changingReading,
 	}
 }
 
 // phaseFeatures return a phase.
 func phaseFeatures() []feature {
-	return []feature{plainPhase, plainPhase, conditionalPhase, skippedPhase, alwaysPhase, rescuePhase}
+	return []feature{plainPhase, plainPhase, conditionalPhase, skippedPhase, alwaysPhase, rescuePhase, wayBackPhase}
 }
 
 const readOnly = "read_only = true"
@@ -212,6 +213,23 @@ func rotatingSecret(g *generator) string {
 	return text + g.file(g.name(), content) + change(g) + g.file(g.name(), content)
 }
 
+// changingReading writes the result of a reading into two files. The answer may change while the run is stopped between them.
+func changingReading(g *generator) string {
+	name := g.name()
+	text := task("stat", name, "on = localhost", "path = "+strconv.Quote(g.site.path(rotatedMark)))
+	content := fmt.Sprintf(`"%s ${task.%s.exists ? %q : %q}"`, g.step(name), name, newGeneration, oldGeneration)
+	return text + g.file(g.name(), content) + change(g) + g.file(g.name(), content)
+}
+
+func question(g *generator) string {
+	name, typed := g.name(), ""
+	if g.oneIn(2) {
+		typed = `typed = "go on with ` + name + `"`
+		g.confirms = append(g.confirms, "--confirm", "go on with "+name)
+	}
+	return task("confirm", name, `message = "Continue?"`, typed)
+}
+
 func fragment(g *generator) string {
 	name := g.name()
 	g.files["fragments/"+name+".hcl"] = g.draw([]feature{change, read, itemLoop, fileAndReload, markedSecret}, 2)
@@ -280,6 +298,31 @@ func rescuePhase(g *generator) string {
 		rescue += move(g, g.name(), aside, source, "when = task."+aside+`.status == "ok"`)
 	}
 	return phase(g, body, block("rescue", rescue))
+}
+
+// wayBackPhase begins the part of the playbook that a failure rolls back. The phase may be skipped.
+func wayBackPhase(g *generator) string {
+	if g.isCalled || g.hasWayBack {
+		return plainPhase(g)
+	}
+	g.hasWayBack = true
+	defer g.allowRepeats()()
+	note := func() string {
+		name := g.name()
+		g.rescues = append(g.rescues, name)
+		return g.exec(name, "note", g.literal())
+	}
+	first := note()
+	if g.oneIn(2) { // then it may still refuse
+		first += block("rescue", note())
+	}
+	name := g.name()
+	g.files[name+".hcl"] = block(`playbook "`+name+`"`, "language = 1") + phase(g, first) + phase(g, note())
+	rescue := block("rescue", note(), task("playbook", name, `source = "`+name+`.hcl"`, `way_back = "go back"`))
+	if g.oneIn(3) {
+		return phase(g, "when = "+g.condition(false), g.exec(g.name(), "change", g.input()), rescue)
+	}
+	return phase(g, tasks(g), rescue)
 }
 
 func runHook(g *generator) string {

@@ -27,6 +27,8 @@ type playbook struct {
 	files      map[string]string // by path, relative to the site's directory
 	hooks      string            // blocks for the inventory
 	secretVars []string          // flags that run, resume and abort all need
+	confirms   []string          // flags that answer its typed questions
+	hasWayBack bool
 	mayRepeat  map[string]bool   // tasks that resume may run again without a question
 	onlyOnce   map[string]bool   // tasks with repeatable = false
 	cleanups   map[string]string // the always task of a phase, by the phase's first task

@@ -54,6 +54,7 @@ func (a answer) acceptsNewResult() bool { return strings.HasPrefix(a.value, "use
 var (
 	advisedAnswer = regexp.MustCompile(`(--assume-done|--confirm) (?:'([^']+)'|([\w./-]*\w))`)
 	taskName      = regexp.MustCompile(`.*task\.(\w+)`)
+	rolledBack    = regexp.MustCompile(`was\s+rolled\s+back`)
 	roundKey      = regexp.MustCompile(`\["([^"]*)"\]`)
 )
 
@@ -95,7 +96,8 @@ func (o *operator) etcdplay(env []string, args ...string) exit {
 	}
 	end := exit{code: cmd.ProcessState.ExitCode(), output: string(out)}
 	o.note("$ %s", strings.Join(slices.Concat(env, []string{"etcdplay"}, args), " "))
-	if args[0] != "report" || end.code != 0 {
+	isLong := args[0] == "report" || slices.Contains(args, "--json")
+	if !isLong || end.code != 0 {
 		o.note("%s[%s]", out, cmd.ProcessState)
 	}
 	must(o.t, ctx.Err())
@@ -117,14 +119,14 @@ func (o *operator) playbookArgs() []string {
 }
 
 func (o *operator) run(env ...string) exit {
-	return o.etcdplay(env, append([]string{"run", "--yes"}, o.playbookArgs()...)...)
+	return o.etcdplay(env, slices.Concat([]string{"run", "--yes"}, o.playbookArgs(), o.playbook.confirms)...)
 }
 
 // runIntoFault runs the playbook, sometimes from a saved plan. A fault must be armed.
 func (o *operator) runIntoFault() {
 	if o.random.IntN(3) == 0 {
 		o.succeed(append([]string{"plan", "--out", "state/saved.plan", "--html", "state/plan.html"}, o.playbookArgs()...)...)
-		o.etcdplay(nil, append([]string{"run", "--yes", "state/saved.plan"}, o.playbook.secretVars...)...)
+		o.etcdplay(nil, slices.Concat([]string{"run", "--yes", "state/saved.plan"}, o.playbook.secretVars, o.playbook.confirms)...)
 	} else {
 		o.run()
 	}
@@ -133,19 +135,23 @@ func (o *operator) runIntoFault() {
 	}
 }
 
-// resume resumes until the run succeeds. Only a further fault or a new question may stop it.
-func (o *operator) resume(flags ...string) {
+// resume resumes until the run succeeds or is rolled back. Only a further fault or a new question may stop it.
+func (o *operator) resume(flags ...string) (isRolledBack bool) {
 	const mostResumes = 30
 	var given []answer
 	for range mostResumes {
-		args := slices.Concat([]string{"resume", "--yes"}, flags, o.playbook.secretVars)
+		args := slices.Concat([]string{"resume", "--yes"}, flags, o.playbook.secretVars, o.playbook.confirms)
 		for _, a := range given {
 			args = append(args, a.flag, a.value)
 		}
 		faults := len(o.listApplied())
-		end := o.etcdplay(nil, args...)
+		end := o.planAndRun(args...)
 		if end.code == 0 {
-			return
+			return false
+		}
+		if o.playbook.hasWayBack && rolledBack.MatchString(end.output) {
+			o.checkRollback()
+			return true
 		}
 		if len(o.listApplied()) > faults {
 			given = nil
@@ -161,6 +167,7 @@ func (o *operator) resume(flags ...string) {
 		o.answers = append(o.answers, advised...)
 	}
 	o.t.Fatalf("the advice has not finished the run after %d resumes", mostResumes)
+	return false
 }
 
 // chooseAdvice returns one printed answer for each task. It declares a task done if that is true,
@@ -196,10 +203,17 @@ func (o *operator) hasTakenEffect(step string) bool {
 	return false
 }
 
-func (o *operator) abort() exit {
+// abort aborts until no further fault stops it.
+func (o *operator) abort(flags ...string) exit {
 	runs, err := os.ReadDir(o.site.path("state/etcdplay/runs"))
 	if len(runs) != 1 {
 		o.t.Fatalf("got %d runs, want 1 (error: %v)", len(runs), err)
 	}
-	return o.etcdplay(nil, append([]string{"abort", runs[0].Name(), "--yes"}, o.playbook.secretVars...)...)
+	for {
+		faults := len(o.listApplied())
+		end := o.planAndRun(slices.Concat([]string{"abort", runs[0].Name(), "--yes"}, flags, o.playbook.secretVars)...)
+		if len(o.listApplied()) == faults || o.readResult().state == "aborted" {
+			return end
+		}
+	}
 }

@@ -111,9 +111,21 @@ func (o *operator) mayRepeat(step string) bool {
 	if wasInterrupted && !o.playbook.onlyOnce[name] {
 		return true
 	}
+	return o.hasAgreedToRepeat(step)
+}
+
+func (o *operator) hasAgreedToRepeat(step string) bool {
 	return slices.ContainsFunc(o.answers, func(a answer) bool {
-		return a.runsAgain() && stepOf(a.value) == name
+		return a.runsAgain() && stepOf(a.value) == taskOf(step)
 	})
+}
+
+// checkRollback requires that a failure has caused the way back, and not only a kill.
+func (o *operator) checkRollback() {
+	isFailure := func(fault string) bool { return !strings.HasPrefix(fault, kill) }
+	if faults := o.listApplied(); len(faults) > 0 && !slices.ContainsFunc(faults, isFailure) {
+		o.t.Error("the run was rolled back, although no task has failed")
+	}
 }
 
 // checkAborted requires that the run is closed, and that abort has admitted any cleanup that it skipped.

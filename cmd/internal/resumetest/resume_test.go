@@ -20,17 +20,21 @@ func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
 
 // TestGenerated stops runs from within their commands and requests, so it needs no special build.
 func TestGenerated(t *testing.T) {
-	trySeeds(t, 12, resumeAfterKill, resumeAfterFailure, resumeAfterSeveralFaults, resumeAfterKill, resumeAfterTypo, abortAfterFault)
+	trySeeds(t, 12, runIntoKill, runIntoFailure, runIntoSeveralFaults, runIntoKill, runIntoTypo, runIntoFailure)
 }
 
 // TestKillPoints kills runs at the engine's own kill points: around every change, and within writes to the run journal.
 func TestKillPoints(t *testing.T) {
 	conntest.SkipSlow(t, "needs a build with kill points")
-	trySeeds(t, 200, resumeAfterKillPoint, resumeAfterKillPoint, abortAfterKillPoint)
+	trySeeds(t, 200, runIntoKillPoint)
 }
 
-// trySeeds generates a playbook for each of count consecutive seeds. The scenarios take turns.
-func trySeeds(t *testing.T, count int, scenarios ...func(*operator)) {
+// incident runs the playbook until it stops, and returns the flags that its resume or abort needs.
+type incident func(*operator) (flags []string)
+
+// trySeeds generates a playbook for each of count consecutive seeds. The incidents take turns. Each happens
+// twice at the same point: one run is resumed, and the other is aborted.
+func trySeeds(t *testing.T, count int, incidents ...incident) {
 	count, err := strconv.Atoi(cmp.Or(os.Getenv("ETCDPLAY_PLAYBOOKS"), strconv.Itoa(count)))
 	if err != nil || count < 1 {
 		t.Fatal("ETCDPLAY_PLAYBOOKS must be a positive number")
@@ -52,9 +56,20 @@ func trySeeds(t *testing.T, count int, scenarios ...func(*operator)) {
 				}
 			}()
 			runUninterrupted(o)
-			s.install(t, o.playbook)
-			scenarios[seed%uint64(len(scenarios))](o)
-			o.succeed("report", "--html", "state/report.html")
+			for _, finish := range []func(*operator, []string){finishByResume, finishByAbort} {
+				s.install(t, o.playbook)
+				o.random, o.answers = rand.New(rand.NewPCG(sample.Hash(seed), seed)), nil
+				o.transcript.Reset()
+				flags := incidents[seed%uint64(len(incidents))](o)
+				if o.random.IntN(3) > 0 {
+					o.rotateSecrets()
+				}
+				finish(o, flags)
+				o.succeed("report", "--html", "state/report.html")
+				if t.Failed() {
+					break
+				}
+			}
 		})
 	}
 }
@@ -67,66 +82,51 @@ func runUninterrupted(o *operator) {
 	o.want = o.readResult()
 	o.gates = o.readTrace()
 	o.points = o.site.readLines(o.t, "control/points")
-	o.transcript.Reset()
 }
 
-func resumeAfterKill(o *operator) {
+func finishByResume(o *operator, flags []string) {
+	if isRolledBack := o.resume(flags...); isRolledBack {
+		finishByAbort(o, flags)
+	} else {
+		o.checkResumed()
+	}
+}
+
+func finishByAbort(o *operator, flags []string) { o.checkAborted(o.abort(flags...)) }
+
+func runIntoKill(o *operator) []string {
 	o.armAnywhere(kill)
-	runAndResume(o)
+	o.runIntoFault()
+	return nil
 }
 
-func resumeAfterFailure(o *operator) {
+func runIntoFailure(o *operator) []string {
 	o.armAnywhere(pick(o.random, []string{fail, fail, hide}))
-	runAndResume(o)
+	o.runIntoFault()
+	return nil
 }
 
-// resumeAfterSeveralFaults also stops the resume, or the rescue after the first fault.
-func resumeAfterSeveralFaults(o *operator) {
+// runIntoSeveralFaults also stops the next process, or the rescue after the first fault.
+func runIntoSeveralFaults(o *operator) []string {
 	o.armAnywhere(fail)
 	o.armAnywhere(kill)
 	if len(o.playbook.rescues) > 0 {
-		o.arm(kill, gate{side: "before", step: pick(o.random, o.playbook.rescues)})
+		o.arm(pick(o.random, []string{kill, fail}), gate{side: "before", step: pick(o.random, o.playbook.rescues)})
 	}
-	runAndResume(o)
-}
-
-func runAndResume(o *operator) {
 	o.runIntoFault()
-	if o.random.IntN(3) > 0 {
-		o.rotateSecrets()
-	}
-	o.resume()
-	o.checkResumed()
+	return nil
 }
 
-func resumeAfterTypo(o *operator) {
+func runIntoTypo(o *operator) []string {
 	correct := o.misspell()
 	if end := o.run(); end.code != 1 {
 		o.t.Fatalf("the run with a typo exited with code %d, want 1", end.code)
 	}
 	correct()
-	o.resume("--accept-changes")
-	o.checkResumed()
+	return []string{"--accept-changes"}
 }
 
-func abortAfterFault(o *operator) {
-	o.armAnywhere(pick(o.random, []string{kill, fail}))
-	o.runIntoFault()
-	o.checkAborted(o.abort())
-}
-
-func resumeAfterKillPoint(o *operator) {
-	runIntoKillPoint(o)
-	o.resume()
-	o.checkResumed()
-}
-
-func abortAfterKillPoint(o *operator) {
-	runIntoKillPoint(o)
-	o.checkAborted(o.abort())
-}
-
-func runIntoKillPoint(o *operator) {
+func runIntoKillPoint(o *operator) []string {
 	const beforeJournal = 2 // a kill at the first two points leaves no run
 	at := beforeJournal + 1 + o.random.IntN(len(o.points)-beforeJournal)
 	if end := o.run("ETCDPLAY_KILL_COUNT=control/points", fmt.Sprint("ETCDPLAY_KILL_AT=", at)); end.code != killedCode {
@@ -138,4 +138,5 @@ func runIntoKillPoint(o *operator) {
 	if !isRecordedAsDone {
 		o.site.write(o.t, "control/applied", kill+" "+stepOf(point)+"\n")
 	}
+	return nil
 }

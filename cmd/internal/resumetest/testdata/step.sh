@@ -13,6 +13,7 @@ fail() {
 
 # gate records that a run is before or after the step's effect, and applies the fault that waits there, once.
 gate() {
+	[ ! -e control/planning ] || return 0 # a dry run
 	for journal in state/etcdplay/runs/*/journal; do
 		[ -e "$journal" ] || return 0 # the first plan is still being made
 	done
@@ -46,7 +47,7 @@ gate before
 case $kind in
 change | create) printf '%s' "$INPUT" >"work/$step" ;;
 poll)
-	if [ -s control/trace ] && [ ! -e "control/polled-$step" ]; then
+	if [ -s control/trace ] && [ ! -e control/planning ] && [ ! -e "control/polled-$step" ]; then
 		: >"control/polled-$step"
 		exit 1
 	fi
