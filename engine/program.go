@@ -345,6 +345,8 @@ type Scope struct {
 	// Chosen has, for a resumed run, the results that replace those of Tasks where a task chooses its host, its rounds
 	// and its arguments. The engine makes that replacement, so an Expr ignores it.
 	Chosen map[string]cty.Value
+	// ChosenEach replaces Each in the same way; cty.NilVal if Each is the same.
+	ChosenEach cty.Value
 	// Kept is where an Expr keeps values that depend on Tasks alone, for the rounds of one loop:
 	// Tasks does not change meanwhile. Nil keeps none.
 	Kept *sync.Map

@@ -95,6 +95,9 @@ phase "only" {
 		if err := os.WriteFile(path, []byte(killed), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		if err := os.Remove(filepath.Join(filepath.Dir(path), "count")); err != nil { // else the run journal counts as damaged
+			t.Fatal(err)
+		}
 		r, err := runs.OpenRun(state, "")
 		if err != nil {
 			t.Fatal(err)

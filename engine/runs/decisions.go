@@ -32,6 +32,12 @@ func (w *runWalk) keepChoices(s *engine.Scope) {
 	s.Chosen = decide(w, func(w next.Walk) map[string]cty.Value { return w.Choices(s) })
 }
 
+// checkCondition refuses a when that could choose another host than before. No change has failed, so no cleanup follows.
+func (w *runWalk) checkCondition(when engine.Expr, tasks []*engine.Task, s *engine.Scope) error {
+	d := decide(w, func(w next.Walk) next.Decision { return w.Condition(when, tasks, s) })
+	return engine.Tag(d.Err(), errPaused)
+}
+
 // causeOf classifies the error with which a walk has stopped. An error may have several tags; the most restrictive counts.
 func (r *runner) causeOf(ctx context.Context, err error) next.Cause {
 	isInterrupted := errors.Is(err, ErrInterrupted)

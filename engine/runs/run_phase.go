@@ -143,6 +143,9 @@ func (p *runPhase) checkWhen(s *engine.Scope) (isSkipped bool, err error) {
 	if p.ph.When == nil {
 		return false, nil
 	}
+	if err := p.checkCondition(p.ph.When, p.ph.Tasks, s); err != nil {
+		return false, err
+	}
 	v, ds := p.ph.When.Eval(s)
 	if ds.HasErrors() {
 		return false, ds

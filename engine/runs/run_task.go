@@ -228,9 +228,8 @@ func (x *taskRun) checkWhen() (bool, error) {
 	if _, begun := x.openIntent(); x.t.When == nil || begun || x.runsAgain {
 		return false, nil // a task that was begun is always finished
 	}
-	d := decide(x.runWalk, func(w next.Walk) next.Decision { return w.Condition(x.t, x.scope) })
-	if err := d.Err(); err != nil {
-		return false, engine.Tag(err, errPaused)
+	if err := x.checkCondition(x.t.When, []*engine.Task{x.t}, x.scope); err != nil {
+		return false, err
 	}
 	v, ds := x.t.When.Eval(x.scope)
 	if ds.HasErrors() {

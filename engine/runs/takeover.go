@@ -172,7 +172,9 @@ func (r *runner) learnOfOthers(record *Record, notes []Note, stateDir string) {
 	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, record.Identity.ID), findLaterCopy(record.Dir, notes))
 	r.outside.TakenOverBy = by
 	history.RememberTakeover(record.Dir, by)
-	if n, _ := findNote(notes, record.Identity.ID); lease.IsClosed(n) {
+	n, _ := findNote(notes, record.Identity.ID)
+	hasLastLine := r.state.Stop != nil && r.state.ProcessCount >= n.Process // for example, an output has failed after the note
+	if lease.IsClosed(n) && !hasLastLine {
 		r.outside.NotedEnd = n.End
 	}
 }

@@ -128,9 +128,10 @@ func (o *operator) checkRollback() {
 	}
 }
 
-// checkAborted requires that the run is closed, and that abort has admitted any cleanup that it skipped.
-func (o *operator) checkAborted(end exit) {
-	if end.code != 0 && end.code != unknownCode {
+// checkAborted requires that the run is closed, and that abort has admitted any cleanup that it skipped. If
+// the abort has met a fault, a cleanup or a hook may have failed instead.
+func (o *operator) checkAborted(end exit, hasMetFault bool) {
+	if end.code != 0 && end.code != unknownCode && !hasMetFault {
 		o.t.Errorf("abort exited with code %d", end.code)
 	}
 	switch got := o.readResult(); got.state {
@@ -141,7 +142,7 @@ func (o *operator) checkAborted(end exit) {
 		o.t.Errorf("after abort, the run's state is %q", got.state)
 	}
 	for name := range o.findOwedCleanups() {
-		isAdmitted := end.code == unknownCode && strings.Contains(end.output, "task."+name)
+		isAdmitted := (end.code == unknownCode || hasMetFault) && strings.Contains(end.output, "task."+name)
 		if !isAdmitted {
 			o.t.Errorf("abort skipped the always task %s, so it must name that task and exit with code %d", name, unknownCode)
 		}

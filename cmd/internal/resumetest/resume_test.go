@@ -92,7 +92,11 @@ func finishByResume(o *operator, flags []string) {
 	}
 }
 
-func finishByAbort(o *operator, flags []string) { o.checkAborted(o.abort(flags...)) }
+func finishByAbort(o *operator, flags []string) {
+	faults := len(o.listApplied())
+	end := o.abort(flags...)
+	o.checkAborted(end, len(o.listApplied()) > faults)
+}
 
 func runIntoKill(o *operator) []string {
 	o.armAnywhere(kill)

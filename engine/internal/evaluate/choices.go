@@ -23,6 +23,9 @@ func Choosing(s *engine.Scope) *engine.Scope {
 	return s.With(func(c *engine.Scope) {
 		c.Tasks = maps.Clone(s.Tasks)
 		maps.Copy(c.Tasks, s.Chosen)
+		if s.ChosenEach != cty.NilVal {
+			c.Each = s.ChosenEach
+		}
 		c.Kept = nil // its values follow from other results
 	})
 }
@@ -55,7 +58,7 @@ func BindArguments(t *engine.Task, s *engine.Scope) (cty.Value, engine.Diagnosti
 		isState := v.Type() == cty.Bool || (waits && !isText(v.Type()))
 		isOfCall := t.Call != nil && len(listBooleans(v)) > 0
 		switch {
-		case !isState && !isOfCall, !usesChosen(t.Args.Expr(name), s):
+		case !isState && !isOfCall, !mayUseChosen(t.Args.Expr(name), s):
 		case presentErrors.HasErrors():
 			return present, presentErrors
 		case isState:
@@ -67,11 +70,29 @@ func BindArguments(t *engine.Task, s *engine.Scope) (cty.Value, engine.Diagnosti
 	return cty.ObjectVal(attrs), ds
 }
 
-func usesChosen(e engine.Expr, s *engine.Scope) bool {
-	return e != nil && slices.ContainsFunc(e.Tasks(), func(name string) bool {
-		_, isChosen := s.Chosen[name]
+func mayUseChosen(e engine.Expr, s *engine.Scope) bool {
+	isChosen := func(task string) bool {
+		_, isChosen := s.Chosen[task]
 		return isChosen
-	})
+	}
+	return e != nil && (s.ChosenEach != cty.NilVal || slices.ContainsFunc(e.Tasks(), isChosen))
+}
+
+// withPresentElements gives the conditions of chosen rounds the elements that the loop has now under the same keys. An
+// element that the loop no longer has stays as it was.
+func withPresentElements(t *engine.Task, address string, s *engine.Scope, chosen []Round) []Round {
+	if len(s.Chosen) == 0 || !mayUseChosen(t.ForEach, s) {
+		return chosen
+	}
+	present, _, _ := LoopRounds(t, address, s.With(func(c *engine.Scope) { c.Chosen = nil })) // after an error, there are none
+	for _, now := range present {
+		i := slices.IndexFunc(chosen, func(r Round) bool { return r.Key == now.Key })
+		if i >= 0 {
+			round := chosen[i].Scope
+			round.Each, round.ChosenEach = now.Scope.Each, round.Each
+		}
+	}
+	return chosen
 }
 
 func isText(ty cty.Type) bool {

@@ -83,7 +83,7 @@ func LoopRounds(t *engine.Task, address string, s *engine.Scope) (rs []Round, kn
 		seen[key] = true
 		rs = append(rs, newRound(t, address, s, key, elem))
 	}
-	return rs, true, ds
+	return withPresentElements(t, address, s, rs), true, ds
 }
 
 // ResumedRounds is LoopRounds for a loop that an earlier process has begun with these keys; nil if none has. If the
@@ -105,6 +105,7 @@ func newRound(t *engine.Task, address string, s *engine.Scope, key string, elem 
 		if t.OnEach != nil {
 			s.Target = elem
 		} else {
+			s.ChosenEach = cty.NilVal
 			s.Each = cty.ObjectVal(map[string]cty.Value{"key": cty.StringVal(key), "value": elem})
 		}
 	})

@@ -33,19 +33,20 @@ func (w Walk) Choices(s *engine.Scope) map[string]cty.Value {
 	return chosen
 }
 
-// Condition decides whether the when of a round may be evaluated. A condition on the name of a host or a member may
+// Condition decides whether the when of a round or of a phase, which has these tasks, may be evaluated.
+// A condition on the name of a host or a member may
 // check the present, or choose a host. Nothing tells these two uses apart.
 //
 //   - Continue: the condition is evaluated with the present results.
 //   - Refuse: a change has begun with another name, with which the condition would have another value.
-func (w Walk) Condition(t *engine.Task, s *engine.Scope) Decision {
+func (w Walk) Condition(when engine.Expr, tasks []*engine.Task, s *engine.Scope) Decision {
 	for _, reading := range w.listRepeatable(s) {
-		if !evaluate.ExprRefersTo(t.When, reading.Name) || !evaluate.TaskMayChange(t) {
+		if !evaluate.ExprRefersTo(when, reading.Name) || !slices.ContainsFunc(tasks, evaluate.TaskMayChange) {
 			continue
 		}
 		kept := w.findKept(reading, s, func(change *engine.Task, result string, before cty.Value) bool {
 			results := []string{result}
-			return w.namesMember(before) && evaluate.ExprUses(t.When, reading.Name, results) && evaluate.TaskUses(change, reading.Name, results)
+			return w.namesMember(before) && evaluate.ExprUses(when, reading.Name, results) && evaluate.TaskUses(change, reading.Name, results)
 		})
 		if len(kept) == 0 {
 			continue
@@ -54,9 +55,9 @@ func (w Walk) Condition(t *engine.Task, s *engine.Scope) Decision {
 			c.Tasks, c.Kept = maps.Clone(s.Tasks), nil
 			c.Tasks[reading.Name] = applyKept(reading, s, kept)
 		})
-		if isFalse(t.When, asBefore) != isFalse(t.When, s) {
+		if isFalse(when, asBefore) != isFalse(when, s) {
 			return Decision{Action: Refuse, Reason: fmt.Sprintf(
-				"%s.%s was %q when %s began, and has changed since. The condition of this task depends on it, and may be meant to choose "+
+				"%s.%s was %q when %s began, and has changed since. This condition depends on it, and may be meant to choose "+
 					"the same host. Nothing was changed. Close this run with %s, and start a new run",
 				w.addressOf(reading), kept[0].result, kept[0].value.AsString(), kept[0].change, advice.Inline("abort", w.State.Head.ID))}
 		}

@@ -56,7 +56,8 @@ func (w Walk) JudgeOpenChanges(ph *engine.Phase, cause Cause) Cause {
 // AfterStop decides whether rescue and always run, after the tasks of a phase have stopped. checked has the addresses of
 // the open changes that this process has tried to settle.
 //
-//   - CleanUp: they run. If one fails, the others still run. The phase then counts as not begun, apart from that task.
+//   - CleanUp: they run, apart from the way back. If one fails, the others still run, and Phase finds the rescue
+//     unfinished. The phase's own tasks then count as not run.
 //   - Stop: there is no cleanup to run.
 //   - LeaveCleanup: they could do harm now. They stay due for the next process; an abort names them as skipped.
 //   - Postpone: a resume has stopped before an open change. An abort does not postpone, since it is the last chance.

@@ -11,9 +11,12 @@
 //	Walk.Round           for each round, also of a cleanup: is it restored, settled or run?
 //	Walk.Choices         which results keep the value with which a change has begun? See also Walk.Condition.
 //	Walk.AfterTasks      does an abort stop here?
-//	Walk.AfterStop       if the tasks have stopped: do rescue and always run?
+//	Walk.AfterStop       if the tasks have stopped: do rescue and always run? Walk.JudgeOpenChanges comes first.
 //	Walk.AfterPhase      if the phase has stopped: does the way back follow?
 //	EndAbort             once: is the run closed?
+//
+// Close, from a method of Walk, stops the walk with the Cause Aborted. So does a way back that an abort has finished.
+// AfterPhase follows every stop within Phase, AfterRescue or the phase's tasks, so an abort also rolls back a phase that was rescued.
 //
 // A called playbook has a walk of its own. If that stops, the tasks of the caller's phase stop for the same Cause.
 package next

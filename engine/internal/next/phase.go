@@ -51,7 +51,7 @@ func (w Walk) AfterRescue() Decision {
 // AfterTasks decides what follows the last task of a phase.
 //
 //   - Close: an abort treats a phase that is not recorded as done like one that has stopped. AfterStop follows.
-//   - Continue: the always tasks run, and the phase is done.
+//   - Continue: the always tasks that are not done run, and the phase is done.
 func (w Walk) AfterTasks(ph *engine.Phase) Decision {
 	if w.Closes() && w.stateOf(ph) != history.PhaseOK {
 		return Decision{Action: Close, Reason: "an abort finishes no phase"}

@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 )
 
-// Task decides on a task of a phase, before its list is evaluated. The tasks of rescue and always are always run.
+// Task decides on a task of a phase, before its list is evaluated. It is not asked for the tasks of rescue and always.
 //
 //   - Run: Round decides on each round.
 //   - Skip: an abort passes a loop that had no rounds, whose list may have elements by now.

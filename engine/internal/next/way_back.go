@@ -63,6 +63,8 @@ func (w Walk) BeforePhase(ph *engine.Phase, live *world.Cluster) Decision {
 //   - GoBack: it is tried. Unlike a rescue, it is tried after an unknown effect, because it reads the hosts and does
 //     not rely on the results of tasks.
 //   - Stop: the walk ends.
+//
+// A way back that has failed without leaving a change is recorded as unused, so the next abort tries it again.
 func (w Walk) AfterPhase(ph *engine.Phase, cause Cause) Decision {
 	_, first := evaluate.FindWayBack(w.Program)
 	switch {

@@ -50,6 +50,9 @@ func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, s *engine.Sc
 	case d.Action == next.Close:
 		return errClosed
 	case d.Action == next.Begin && ph.When != nil:
+		if err := w.position().Condition(ph.When, ph.Tasks, s).Err(); err != nil {
+			return err
+		}
 		v, ds := ph.When.Eval(s)
 		if err := w.stopOnErrors(ds); err != nil {
 			return err

@@ -185,7 +185,7 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 	e.Timeout, e.Parallel = plannedTimeout(t, s), parallelRounds(t, s)
 	_, isLeftOpen := w.past.LeftOpen(r.Address) // a task that was begun is always finished
 	if t.When != nil && !isLeftOpen {
-		if err := w.position().Condition(t, s).Err(); err != nil {
+		if err := w.position().Condition(t.When, []*engine.Task{t}, s).Err(); err != nil {
 			return cty.NilVal, w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeDrift, "Changed since the run stopped", evaluate.Sentence(err.Error()), r.Address, t.When))
 		}
 		v, ds := t.When.Eval(s)
