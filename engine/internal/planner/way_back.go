@@ -31,8 +31,20 @@ func (w *planWalk) planBeforePhase(ctx context.Context, ph *engine.Phase, s *eng
 	case next.FinishWayBack:
 		t, _ := evaluate.FindWayBack(w.program)
 		return cmp.Or(w.planWayBack(ctx, evaluate.Unconditional(t), s), errClosed)
+	case next.Refuse:
+		return w.planRefusal(d)
 	}
-	return d.Err()
+	return nil
+}
+
+// planRefusal is an error only if the run journal alone decides. The run surveys the cluster again, and its refusal names
+// the changes that remain.
+func (w *planWalk) planRefusal(d next.Decision) error {
+	if w.past.WayBack.State == history.WayBackDone {
+		return d.Err()
+	}
+	w.addWarnings(engine.Diagnostics{{Summary: "The resume will be refused", Detail: evaluate.Sentence(d.Reason)}})
+	return errClosed
 }
 
 func (w *planWalk) planNewWayBack(ctx context.Context, s *engine.Scope) error {
