@@ -3,6 +3,7 @@ package runs
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -101,11 +102,15 @@ func (r *runner) record(line any) error {
 }
 
 func (r *runner) recordLocked(line any) error {
-	if err := r.journal.Append(line); err != nil {
+	payload, err := json.Marshal(line) // only once, since a checksum gets a new salt each time
+	if err != nil {
+		return engine.Tag(err, ErrState)
+	}
+	if err := r.journal.Append(json.RawMessage(payload)); err != nil {
 		return engine.Tag(err, ErrState)
 	}
 	r.recorded = r.env.now()
-	return engine.Tag(r.state.Apply(line), ErrState)
+	return engine.Tag(r.state.AddLine(payload), ErrState)
 }
 
 // readState returns what read finds in the state, to which other rounds may add lines at any time.

@@ -173,7 +173,7 @@ func (r *runner) learnOfOthers(record *Record, notes []Note, stateDir string) {
 	r.outside.TakenOverBy = by
 	history.RememberTakeover(record.Dir, by)
 	n, _ := findNote(notes, record.Identity.ID)
-	hasLastLine := r.state.Stop != nil && r.state.ProcessCount >= n.Process // for example, an output has failed after the note
+	hasLastLine := r.state.Stop != nil && r.state.ProcessCount == n.Process // the note's own process has recorded its end, as after a failed output
 	if lease.IsClosed(n) && !hasLastLine {
 		r.outside.NotedEnd = n.End
 	}

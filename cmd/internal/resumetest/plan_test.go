@@ -26,7 +26,8 @@ type plannedStep struct {
 func (p plannedStep) isCommand() bool { return p.TaskType == "exec" || p.TaskType == "http" }
 
 func (p plannedStep) isCertain() bool {
-	return p.Plan.Needed && !p.Plan.Perhaps && !p.Plan.Open && !p.Plan.Later && p.Plan.Doubt == ""
+	isUncertain := p.Plan.Perhaps || p.Plan.Open || p.Plan.Later || p.Plan.Doubt != ""
+	return p.Plan.Needed && !p.Plan.Done && !isUncertain
 }
 
 // covers reports whether the entry says that a step runs, or may run.

@@ -16,7 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
-// State is the state of a run after all lines of its journal. Only a further line changes it: see Apply.
+// State is the state of a run after all lines of its journal. Only a further line changes it: see AddLine.
 type State struct {
 	Head         runLine
 	ProcessCount int // processes that have worked on the run

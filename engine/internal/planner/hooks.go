@@ -132,6 +132,9 @@ func (h *hookPlanner) planAfter(ctx context.Context, hosts []string, depth int) 
 		if hook == nil || !slices.Contains(hosts, l.Host) {
 			continue
 		}
+		if l.State == history.PairBegun { // an after task is skipped if it needs a before task that has not ended
+			h.perhaps[l.Pair] = true
+		}
 		l.State = history.PairEnded
 		h.pairs.Add(l)
 		if err := h.planTasks(ctx, hook, l, 1, depth); err != nil {

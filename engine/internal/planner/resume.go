@@ -61,9 +61,13 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	e.Open = true
 	w.warnOfRepetition(t, e, f.Open[r.Address])
 	if e.Needed || t.Type.IsCommand() {
-		v = maybeResults(v)
+		return maybeResults(v), nil
 	}
-	return v, nil
+	attrs := evaluate.Attributes(v)
+	if _, hasChanged := attrs["changed"]; hasChanged { // what needs no change may be the interrupted change itself
+		attrs["changed"] = cty.UnknownVal(cty.Bool)
+	}
+	return cty.ObjectVal(attrs), nil
 }
 
 // planDoubtful adds the entry of a task that would fail in the present state. Its results
