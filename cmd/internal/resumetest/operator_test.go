@@ -49,6 +49,9 @@ func (a answer) declaresDone() bool { return a.flag == "--assume-done" }
 
 func (a answer) runsAgain() bool { return strings.HasSuffix(a.value, " again") }
 
+// continuesEndedRun is asked for after a kill between the run's last note and its last line, if a command has to run again.
+func (a answer) continuesEndedRun() bool { return a.value == "continue the ended run" }
+
 func (a answer) acceptsNewResult() bool { return strings.HasPrefix(a.value, "use the new result of ") }
 
 var (
@@ -180,7 +183,7 @@ func (o *operator) chooseAdvice(output string) []answer {
 		step := stepOf(a.value)
 		needsOutput := strings.Contains(output, "The run needs "+a.value) || strings.Contains(output, a.value+" has already taken effect")
 		isWrong := a.declaresDone() && (needsOutput || !o.hasTakenEffect(step))
-		if step == "" || isWrong {
+		if (step == "" && !a.continuesEndedRun()) || isWrong {
 			continue
 		}
 		earlier := slices.IndexFunc(chosen, func(c answer) bool { return stepOf(c.value) == step })

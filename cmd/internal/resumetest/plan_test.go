@@ -61,7 +61,10 @@ func (o *operator) planAndRun(args ...string) exit {
 			o.t.Errorf("%s has run step %s, which its plan does not name", args[0], step)
 		}
 	}
-	isComplete := end.code == 0 || args[0] == "abort"
+	// At an open change, the plan of an abort says that the cleanup is skipped if the change cannot be checked.
+	hasOpenChange := slices.ContainsFunc(plan, func(p plannedStep) bool { return p.Plan.Open })
+	isLeftOpen := hasOpenChange && end.code == unknownCode
+	isComplete := end.code == 0 || (args[0] == "abort" && !isLeftOpen)
 	for _, p := range plan {
 		step := stepOf(p.Task)
 		if isComplete && p.isCommand() && p.Effect == "change" && p.isCertain() && !o.hasBegun(gates, step) {
