@@ -87,7 +87,6 @@ func (r *runner) cleanUpForAbort(ctx context.Context) (hooksErr, err error) {
 		err = errAborted
 	default:
 		err = w.runPhases(ctx, evaluate.NewScope(r.env.Identity))
-		r.noteForgottenCleanup()
 	}
 	d := next.EndAbort(r.state, r.causeOf(ctx, err))
 	switch {
@@ -105,6 +104,9 @@ func (r *runner) cleanUpForAbort(ctx context.Context) (hooksErr, err error) {
 	}
 	if d.Action == next.Stop || d.Action == next.StayOpen {
 		return nil, err
+	}
+	if r.start.Action != next.OnlyClose {
+		r.noteForgottenCleanup()
 	}
 	return hooksErr, nil
 }
