@@ -26,6 +26,7 @@ var Commits = []string{
 	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
 	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
 	"bdfc2540d2d36b80a757bca8ddf6d970b1227506",
+	"5aec565ead18f59929ac7e547964424c4842482c",
 }
 
 // Playbooks returns the directory playbooks of a commit.
