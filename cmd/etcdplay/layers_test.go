@@ -75,6 +75,9 @@ var layers = []layer{
 	{path: "engine/internal/planner", ours: append(andContract("evaluate", "history", "managed", "next", "observe", "outcome"), "engine/etcdflags"), others: engineLibraries},
 	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "managed", "outcome", "planner"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/redact", ours: andContract("outcome", "planner"), others: engineLibraries},
+	{path: "engine/internal/watch", ours: []string{"engine", "engine/internal/evaluate", "engine/internal/history", "engine/internal/observe", "engine/world"}},
+	{path: "engine/internal/hooks", ours: andContract("evaluate", "event", "history", "next", "outcome"), others: engineLibraries},
+	{path: "engine/internal/runnote", ours: andContract("evaluate", "history", "lease", "planner"), others: engineLibraries},
 	{path: "engine/internal"}, // a new package there needs a row of its own
 	{path: "engine/runs", ours: append(andContract(), "engine/internal/", "engine/journal"), others: engineLibraries},
 	{path: "engine/planfile", ours: []string{"engine", "engine/internal/redact", "engine/journal", "engine/runs", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},

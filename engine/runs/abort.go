@@ -36,8 +36,8 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	onlyCloses := m.start.Action == next.OnlyClose
 	m.endNote(ctx, string(RunAborted))
 	now := m.env.now()
-	exposed := m.exposure.End(now)
-	noQuorum := m.state.Outage + m.exposure.Outage.End(now)
+	exposed := m.watch.Exposure.End(now)
+	noQuorum := m.state.Outage + m.watch.Exposure.Outage.End(now)
 	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.state.Exposed + exposed, sent: m.sent}
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
 		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, m.newFailure(err)
@@ -46,7 +46,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	} else if err := m.explainSkippedCleanup(); err != nil {
 		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, &Failure{Cause: err.Error()}
 	}
-	out.LeftHooks = m.reportHooks(nil, true)
+	out.LeftHooks = m.hooks.Report(false, true)
 	if len(m.joinedEndpoints()) > 0 {
 		c := m.surveyQuietly(ctx)
 		out.Voters = m.listMovedVoters(&c)
@@ -62,7 +62,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		m.warn(d)
 	}
 	m.reportParked()
-	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: noQuorum, Blind: m.exposure.Blind, Failure: out.Failure}
+	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: noQuorum, Blind: m.watch.Exposure.Blind, Failure: out.Failure}
 	if owing := m.state.ListFailedCleanup(); end.Failure == nil && len(owing) > 0 { // the status stays: it says that the run is closed
 		end.Failure = &Failure{Cause: "the run is closed, but its rescue tasks did not finish", Owing: owing}
 	}

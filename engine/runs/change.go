@@ -232,7 +232,7 @@ func (c *change) awaitOtherRounds(ctx context.Context) (stageEnd, error) {
 func (c *change) announce(ctx context.Context) (stageEnd, error) {
 	guarded := time.Now()
 	if c.changesCluster() {
-		c.leaveNote(ctx, c.takesOver)
+		c.notes.Leave(ctx, c.takesOver)
 	}
 	err := c.recordIntent(c.observed, c.verdict, c.budget)
 	c.hasWaited = c.env.Fleet.Mirror != nil && time.Since(guarded) > maxage.BeforeMirror
@@ -270,6 +270,6 @@ func (c *change) apply(ctx context.Context) (_ stageEnd, err error) {
 	hands := engine.Hands{Look: c.look, Host: c.conn, Stop: c.stopped(), Afterwards: c.postpone}
 	hands.Guard = func(ctx context.Context) error { return c.confirmGuard(ctx, c.observed, c.verdict) }
 	c.results, err = c.applyAndVerify(ctx, hands, c.observed, c.planned)
-	c.unmarkMemberStopping(err)
+	c.endStop(err)
 	return finished, err
 }

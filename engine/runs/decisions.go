@@ -45,7 +45,7 @@ func (r *runner) causeOf(ctx context.Context, err error) next.Cause {
 	hasDrifted := errors.Is(err, errOtherPlaybook) || driftFindings(err) != nil
 	isMismatch := hasDrifted || errors.Is(err, errConflict) || errors.Is(err, errPaused)
 	switch {
-	case ctx.Err() != nil, errors.Is(err, ErrState), r.lostLease(ctx, err):
+	case r.isHalted(ctx, err):
 		return next.Halted
 	case isInterrupted && (isUnknown || isMismatch):
 		return next.Halted
@@ -61,6 +61,11 @@ func (r *runner) causeOf(ctx context.Context, err error) next.Cause {
 		return next.Aborted
 	}
 	return next.Failed
+}
+
+// isHalted reports whether this process may change nothing more, after it has stopped with err.
+func (r *runner) isHalted(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, ErrState) || r.lostLease(ctx, err)
 }
 
 // withCause returns err as next.Walk.JudgeOpenChanges has corrected it, for the callers of its playbook.

@@ -3,11 +3,10 @@ package runs
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -46,8 +45,9 @@ func (x *taskRun) confirmGuard(ctx context.Context, state engine.State, verdict 
 	if !isOld && !x.lacksFullSurvey(verdict) {
 		return nil
 	}
-	x.unmarkMemberStopping(nil)
-	x.noteExposure() // the member still serves
+	x.mu.Lock()
+	x.watch.WithdrawStop(x.host)
+	x.mu.Unlock()
 	silence := x.modelPolicy()
 	if x.needsFullSurvey(verdict) {
 		silence = engine.AwaitSilent
@@ -69,12 +69,19 @@ func (x *taskRun) claimStop(state engine.State) (*world.Budget, error) {
 	if err := x.judge(state).Err(); err != nil {
 		return nil, err
 	}
-	return x.markMemberStopping(), nil
+	return new(x.watch.BeginStop(x.host)), nil
+}
+
+// endStop notes that the task has ended with err, if it has claimed a stop.
+func (x *taskRun) endStop(err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.watch.EndStop(x.host, err != nil)
 }
 
 // judge returns the guard's verdict, without the members that other rounds are stopping. The caller holds mu.
 func (x *taskRun) judge(state engine.State) world.Verdict {
-	others := slices.DeleteFunc(slices.Sorted(maps.Keys(x.down)), func(host string) bool { return host == x.host })
+	others := lists.Without(x.watch.ListStopping(), x.host)
 	v := x.t.Type.Guard(x.host, x.plain, state, x.world.WithStopped(others))
 	if v.Stops {
 		v.Checks = append(v.Checks, x.checkReturned()...)

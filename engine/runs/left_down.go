@@ -10,8 +10,8 @@ import (
 // isLeftDown reports whether a run that has stopped leaves a cluster without a quorum. It asks the members unless they
 // had one a moment ago, or the operator has stopped the run at once.
 func (r *runner) isLeftDown(ctx context.Context) bool {
-	last := r.exposure.Last
-	hasCluster := r.exposure.Seen || r.state.Began != "" || r.state.Replaced
+	last := r.watch.Exposure.Last
+	hasCluster := r.watch.Exposure.Seen || r.state.Began != "" || r.state.Replaced
 	if !hasCluster || (last.Known && !last.LacksQuorum()) {
 		return false
 	}

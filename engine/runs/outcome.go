@@ -60,15 +60,7 @@ func (e *taskError) Error() string {
 func (e *taskError) Unwrap() error { return e.err }
 
 // cause returns why the task failed, in one line.
-func (e *taskError) cause() string {
-	ds, _ := errors.AsType[engine.Diagnostics](e.err)
-	for _, d := range ds {
-		if d.Severity == engine.Error {
-			return prose.OneLine(d.Detail)
-		}
-	}
-	return prose.OneLine(e.err.Error())
-}
+func (e *taskError) cause() string { return outcome.CauseOf(e.err) }
 
 // lostLease reports whether another engine works on the cluster or on a host now, as err
 // or the lease itself shows. Then nothing more may be changed, also not by rescue.

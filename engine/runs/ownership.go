@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -35,7 +34,7 @@ var errAnotherRun = errors.New("the member was not added by this run")
 func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) error {
 	x.mu.Lock()
 	tells, began := x.state.KnowsOwnMembers(), x.state.Began != "" && !x.state.Replaced
-	old := time.Since(x.seen) > maxage.MemberOnHost || x.suspensions.countNow() != x.seenWake
+	old := x.watch.SinceSurvey() > maxage.MemberOnHost || x.suspensions.countNow() != x.seenWake
 	x.mu.Unlock()
 	if !began || x.inHook() || (x.place == engine.InPhase && x.mustCheckData()) {
 		return nil

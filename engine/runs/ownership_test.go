@@ -136,8 +136,9 @@ func TestWokenUp(t *testing.T) {
 	}
 	r.env.Emit = func(e Event) {
 		if e.Kind == TaskEnd && e.Address == "task.start" {
-			// emit holds the lock.
-			r.seen = r.seen.Add(-time.Hour)
+			r.suspensions.mu.Lock()
+			r.suspensions.last = time.Now().Add(-time.Hour)
+			r.suspensions.mu.Unlock()
 		}
 		b.env.Emit(e)
 	}

@@ -27,7 +27,7 @@ func (x *taskRun) failByPanic(d engine.Diagnostic) error {
 	}
 	d.Detail += " The change may have been made. Resuming the run checks that."
 	err := engine.Tag(engine.Diagnostics{d}, ErrUnknownEffect)
-	x.unmarkMemberStopping(err)
+	x.endStop(err)
 	return x.recordOutcome(history.EffectUnknown, err)
 }
 

@@ -4,9 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -149,94 +146,6 @@ func TestExposureInSilence(t *testing.T) {
 	}
 }
 
-// A member that is lost while a task only waits is named at once, and so is its return. One
-// that a task stops is not. What still lasts is recorded every few seconds, so that a killed
-// process has told it.
-func TestWatchNamesLostMembers(t *testing.T) {
-	b := newBench(t)
-	now := b.env.Identity.StartedAt
-	b.env.Now = func() time.Time { return now }
-	live := village(3)
-	b.env.Survey = func(context.Context, engine.Look, []string) world.Cluster { return live }
-	p := b.program(&engine.Phase{})
-	p.Cluster.Endpoints, p.Cluster.Unit = []string{"http://127.0.0.1:2379"}, "etcd.service"
-	r := newRunner(p, b.env, nil, nil)
-	release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
-	defer release()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.resurvey(t.Context(), engine.AwaitSilent)
-	var got []string
-	r.env.Emit = func(e Event) { got = append(got, e.Message) }
-	step := func(c world.Cluster, want string) {
-		t.Helper()
-		got, live = nil, c
-		r.watchOnce(t.Context())
-		if text := strings.Join(got, "|"); text != want {
-			t.Errorf("got %q, want %q", text, want)
-		}
-	}
-	step(village(3), "")
-	step(village(2), "c no longer serves: it does not answer (2 of 3 voters serve, quorum 2).")
-	lines := func() int {
-		data, err := os.ReadFile(filepath.Join(Folder(b.state, b.env.Identity.ID), "journal"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.Count(string(data), "\n")
-	}
-	before := lines()
-	now = now.Add(exposedEvery)
-	step(village(2), "")
-	step(village(2), "")
-	if got := lines() - before; got != 1 {
-		t.Errorf("%d lines say that the cluster still tolerates no failure, want 1", got)
-	}
-	step(village(3), "c serves again (3 of 3 voters serve, quorum 2).")
-	step(world.Cluster{Why: "refused"}, "The cluster no longer answers: refused.")
-	step(village(3), "The cluster answers again (3 of 3 voters serve, quorum 2).")
-	r.world.SetUnit("c", "etcd.service", "stopped")
-	step(village(2), "")
-}
-
-// A member that fails while a task waits counts from the survey that waited for it, whatever other tasks
-// end meanwhile. A lost quorum is measured apart.
-func TestExposureOfASecondFailure(t *testing.T) {
-	b := newBench(t)
-	now := b.env.Identity.StartedAt
-	b.env.Now = func() time.Time { return now }
-	live, takes := village(3), time.Duration(0)
-	b.env.Survey = func(context.Context, engine.Look, []string) world.Cluster {
-		now = now.Add(takes)
-		return live
-	}
-	p := b.program(&engine.Phase{})
-	p.Cluster.Endpoints = []string{"http://127.0.0.1:2379"}
-	r := newRunner(p, b.env, nil, nil)
-	release, err := r.createRun(t.Context(), nil, RunOptions{StateDir: b.state})
-	defer release()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.resurvey(t.Context(), engine.AwaitSilent)
-	live, takes = village(2), 3*time.Second
-	r.watchOnce(t.Context())
-	r.advanceModel(func(*world.World) {})
-	now = now.Add(time.Second)
-	live, takes = village(3), 2*time.Second
-	r.watchOnce(t.Context())
-	if got, outage := r.exposure.End(now), r.exposure.Outage.End(now); got != 9*time.Second || outage != 0 {
-		t.Errorf("a frozen member: got %s, %s without a quorum; want 9s and 0s", got, outage)
-	}
-	lost := village(0)
-	live.Outage, takes = lost.Budget(), 4*time.Second
-	r.resurvey(t.Context(), engine.AwaitSilent)
-	if got, outage := r.exposure.End(now), r.exposure.Outage.End(now); got != 13*time.Second || outage != 4*time.Second {
-		t.Errorf("a quorum that came back during a survey: got %s, %s without a quorum; want 13s and 4s", got, outage)
-	}
-}
-
 // A member fails while the host of another one is read. The guard had passed on the survey before that.
 func TestGuardLooksAgainAfterASlowLook(t *testing.T) {
 	b := newBench(t)
@@ -285,27 +194,5 @@ func TestGuardLooksAgainAfterASlowLook(t *testing.T) {
 	wantCode(t, b.run(p), ExitRefused)
 	if applied.Load() {
 		t.Error("the member was stopped")
-	}
-}
-
-// TestFormingClusterIsNotLost holds that a new cluster counts as answering from its first answer on,
-// also if the model, or a survey that began before, does not know it yet.
-func TestFormingClusterIsNotLost(t *testing.T) {
-	r := newRunner(&engine.Program{}, Env{}, nil, nil)
-	formed := world.Cluster{Known: true}
-	for _, id := range []string{"a", "b", "c"} {
-		formed.Members = append(formed.Members, world.Member{ID: id, Health: world.Healthy})
-	}
-	early := time.Now().Add(-time.Second)
-	r.noteSurvey(&world.Cluster{}, early)
-	r.noteSurvey(&formed, time.Now())
-	r.advanceModel(func(*world.World) {})
-	r.noteSurvey(&world.Cluster{}, early)
-	if r.exposure.BudgetIfRestored() == nil {
-		t.Error("the cluster counts as lost")
-	}
-	r.noteSurvey(&world.Cluster{}, time.Now())
-	if r.noteSurvey(&formed, time.Now()); r.exposure.BudgetIfRestored() != nil {
-		t.Error("a later survey without an answer does not count")
 	}
 }

@@ -27,7 +27,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 		return *o
 	}
 	if m.start.Action == next.OnlyHooks {
-		return m.finishClosedRun(ctx)
+		return m.finishClosedRun(ctx, opts.Invocation.SkipHooks)
 	}
 	if m.start.Title != "" {
 		m.warn(m.start.Warning())
@@ -51,7 +51,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if err != nil {
 		return nil, func() {}, over(err)
 	}
-	m.openNotes(ctx)
+	m.openNotes(ctx, nil)
 	m.dir = r.Dir
 	j, payloads, repair, err := journal.Open(r.Dir)
 	if err != nil {
@@ -87,7 +87,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if err := m.recordStart(operation); err != nil {
 		return nil, release, over(err)
 	}
-	if err := m.noteSkippedHooks(opts.Invocation); err != nil {
+	if err := m.openHooks(opts.Invocation); err != nil {
 		return nil, release, over(err)
 	}
 	if err := m.recordTimeouts(opts.Invocation); err != nil {

@@ -37,7 +37,6 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 	if plan != nil {
 		r.losses = plan.Losses
 		r.silentHosts = listSilentHosts(plan)
-		r.notes.intent = describeIntent(p.Cluster, plan.Entries)
 		r.planned = map[string]*Entry{}
 		for i := range plan.Entries {
 			r.planned[plan.Entries[i].Address] = &plan.Entries[i]
@@ -59,7 +58,7 @@ func (r *runner) createRun(ctx context.Context, plan *Plan, opts RunOptions) (re
 	if err != nil {
 		return func() {}, err
 	}
-	r.openNotes(ctx)
+	r.openNotes(ctx, plan)
 	if err := r.checkTakeovers(opts.TakesOver); err != nil {
 		return lock.Release, err
 	}
@@ -117,7 +116,7 @@ func (r *runner) createRun(ctx context.Context, plan *Plan, opts RunOptions) (re
 	if err := r.recordStart("run"); err != nil {
 		return release, err
 	}
-	if err := r.noteSkippedHooks(inv); err != nil {
+	if err := r.openHooks(inv); err != nil {
 		return release, err
 	}
 	if len(opts.Approvals) > 0 {
@@ -157,11 +156,12 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 			scrub.AddValue(in.Value)
 		}
 	}
-	return &runner{
+	r := &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, state: history.NewState(), began: env.now(),
-		world: &world.World{Hosts: map[string]*world.Host{}}, down: map[string]bool{}, served: map[string]bool{}, missed: map[string]bool{},
-		hooks: hookRuns{progress: map[string]*pairProgress{}, held: map[string]int{}},
+		world: &world.World{Hosts: map[string]*world.Host{}},
 	}
+	r.watch = r.newWatch()
+	return r
 }
 
 // lockCluster excludes other engines from the cluster until the lock is released.
@@ -170,7 +170,7 @@ func (r *runner) lockCluster(ctx context.Context, stateDir, operation string) (*
 	return lease.Take(ctx, r.env.Lease, lease.Request{
 		Program: r.program, Identity: r.env.Identity, StateDir: stateDir, Stop: r.stop, Silent: r.silentHosts,
 		Holder: Holder{RunID: r.env.Identity.ID, Operation: operation, User: r.by, PID: os.Getpid(), Machine: machine, Since: r.env.now()},
-		Say:    func(text string) { r.emit(Event{Kind: Finding, Message: text}) },
+		Say:    r.say,
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/hooks"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
@@ -123,7 +124,7 @@ type taskRun struct {
 	how     How
 	probe   engine.StartProbe // that precedes its change
 	leftOut string            // what it would do, if a rehearsal leaves it out
-	holds   []string          // the hosts whose hooks have begun for it
+	hooked  *hooks.Change     // nil if it runs no hooks
 	message string            // see history.DoneLine
 	round   *groupedRound     // nil if it runs no hooks
 	guarded *groupedRound     // nil unless it waits for the guards of the other rounds

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,10 +17,13 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/hooks"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
+	"github.com/etcdplay/etcdplay/engine/internal/runnote"
+	"github.com/etcdplay/etcdplay/engine/internal/watch"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -54,9 +55,9 @@ type runner struct {
 	start            next.Decision // of a resume or an abort
 	despiteEnd       answeredOnce  // see confirmDespiteEnd
 	losses           []engine.Loss // that the operator has to confirm before the first task
-	skipsHooks       bool
-	hooks            hookRuns
-	notes            runNotes
+	hooks            *hooks.Runner
+	hookRounds       roundGroups
+	notes            *runnote.Keeper
 	confirming       sync.Mutex   // the rounds of a parallel task ask about a loss only once
 	declined         declinedLoss // guarded by confirming
 	lossQuestions    atomic.Int32 // how many were asked; each makes earlier observations out of date
@@ -68,19 +69,13 @@ type runner struct {
 	mu        sync.Mutex
 	journal   *journal.Journal
 	state     *history.State // of all lines in the journal; only recordLocked changes it
-	world     *world.World
-	seen      time.Time // when the cluster was surveyed last
-	moved     time.Time // when a task last began to stop a member, or changed who serves
+	world     *world.World   // the model, on which guards decide
+	watch     *watch.Watch
 	quiet     time.Time // see engine.Look
-	seenWake  int       // how often the process had been suspended before that
+	seenWake  int       // how often the process had been suspended before the last survey
 	opaque    bool      // a task has run a command, which may have changed anything
-	recorded  time.Time // when the last line was written
-	exposure  history.Exposure
-	served    map[string]bool // by ID, members that were seen to serve
-	missed    map[string]bool // by ID, members that are reported as lost
-	down      map[string]bool // hosts whose member a task is stopping; true after that task has failed
-	sent      bool            // an intent was written by this process
-	triedOpen []string        // open tasks of earlier processes that this one has come to
+	sent      bool      // an intent was written by this process
+	triedOpen []string  // open tasks of earlier processes that this one has come to
 
 	results  map[string]cty.Value // by address, as this process knows them: with secrets, and unknown where lost
 	outdated []string             // see noteOutdated
@@ -109,7 +104,6 @@ func (r *runner) recordLocked(line any) error {
 	if err := r.journal.Append(json.RawMessage(payload)); err != nil {
 		return engine.Tag(err, ErrState)
 	}
-	r.recorded = r.env.now()
 	return engine.Tag(r.state.AddLine(payload), ErrState)
 }
 
@@ -139,6 +133,11 @@ func (r *runner) warn(d engine.Diagnostic) {
 	r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 }
 
+// say reports a fact that concerns no task.
+func (r *runner) say(text string) { r.emit(Event{Kind: Finding, Message: text}) }
+
+func (r *runner) now() time.Time { return r.env.now() }
+
 func (env Env) now() time.Time {
 	if env.Now == nil {
 		return time.Now()
@@ -155,97 +154,6 @@ func scrubDiagnostics(s *Scrubber, ds engine.Diagnostics) engine.Diagnostics {
 		out = append(out, d)
 	}
 	return out
-}
-
-// resurvey reads the cluster again and updates the model, on which guards decide.
-func (r *runner) resurvey(ctx context.Context, silence engine.SilencePolicy) {
-	r.surveySince(ctx, r.endQuiet(), silence)
-}
-
-// survey reads the cluster, with the endpoints that the run has added. It leaves the model as it is.
-func (r *runner) survey(ctx context.Context, quiet time.Time, silence engine.SilencePolicy) world.Cluster {
-	a := r.env.access()
-	a.Silence = silence
-	return a.SurveyCluster(ctx, r.program, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), quiet)
-}
-
-// endQuiet notes that no survey that was begun before now may be used again, and returns that time.
-func (r *runner) endQuiet() time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.quiet = time.Now()
-	return r.quiet
-}
-
-// quietSince returns the time of the last call of endQuiet.
-func (r *runner) quietSince() time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.quiet
-}
-
-// surveySince is resurvey, but takes a survey that was begun after quiet and has only just ended.
-func (r *runner) surveySince(ctx context.Context, quiet time.Time, silence engine.SilencePolicy) {
-	wakes, began := r.suspensions.countNow(), r.env.now()
-	c := r.survey(ctx, quiet, silence)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.world.Cluster, r.seen, r.seenWake = c, time.Now(), wakes
-	maps.DeleteFunc(r.down, func(_ string, over bool) bool { return over }) // the survey has seen them
-	r.noteServing(&c)
-	if ctx.Err() == nil { // else no member had the time to answer
-		r.noteSurvey(&c, began)
-	}
-}
-
-// isReplaced reports whether the run has replaced the cluster that it began with by another.
-func (r *runner) isReplaced() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.Replaced
-}
-
-// newEndpoints returns the endpoints of the new cluster, beside the inventory's.
-func (r *runner) newEndpoints() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.Elsewhere
-}
-
-// surveyAtStart surveys the cluster before the first task, and compares its members with
-// those that the journal expects, unless an open task has to be settled first.
-func (r *runner) surveyAtStart(ctx context.Context) error {
-	r.exposure.Died = r.state.Died
-	r.resurvey(ctx, engine.SkipSilentIfQuorum)
-	if r.outside.TakenOverBy != nil {
-		return nil // the other run may have changed the members and their machines
-	}
-	if err := r.recordContacts(); err != nil {
-		return err
-	}
-	if err := r.expectMembers(); err != nil {
-		return err
-	}
-	if r.settling = len(r.state.Open) > 0; r.settling {
-		return nil
-	}
-	return r.sameMembers(ctx)
-}
-
-// advanceModel applies f to the model and returns the budgets before and after it, nil if
-// they are equal.
-func (r *runner) advanceModel(f func(w *world.World)) (before, after *world.Budget) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	b := r.world.Cluster.Budget()
-	f(r.world)
-	a := r.world.Cluster.Budget()
-	r.noteModel()
-	if a == b {
-		return nil, nil
-	}
-	r.moved = time.Now()
-	return &b, &a
 }
 
 // recordStart records that this process works on the run from now on.
@@ -314,8 +222,8 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 		err = merr
 	}
 	now := r.env.now()
-	exposed := r.exposure.End(now)
-	noQuorum := r.state.Outage + r.exposure.Outage.End(now)
+	exposed := r.watch.Exposure.End(now)
+	noQuorum := r.state.Outage + r.watch.Exposure.Outage.End(now)
 	o := Outcome{RunID: r.env.Identity.ID, Exposed: r.state.Exposed + exposed, sent: r.sent}
 	if err == nil {
 		o.Outputs = map[string]cty.Value{}
@@ -326,7 +234,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	} else if !errors.Is(err, ErrState) {
 		err = cmp.Or(r.recordStop(err, exposed, now), err)
 	}
-	o.Status, o.Err, o.LeftHooks = outcome.StatusOf(err), err, r.reportHooks(err, err == nil)
+	o.Status, o.Err, o.LeftHooks = outcome.StatusOf(err), err, r.hooks.Report(errors.Is(err, ErrUnknownEffect), err == nil)
 	if err == nil {
 		r.reportParked()
 	}
@@ -338,15 +246,15 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	}
 	verifyState(r)
 	r.emit(Event{
-		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: noQuorum, Blind: r.exposure.Blind, Outputs: outs,
-		After: r.exposure.BudgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err), CarryOver: r.listCarryOver(),
+		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: noQuorum, Blind: r.watch.Exposure.Blind, Outputs: outs,
+		After: r.watch.Exposure.BudgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err), CarryOver: r.listCarryOver(),
 	})
 	return o
 }
 
 // recordEnd closes the run for good.
 func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed time.Duration, now time.Time) error {
-	line := history.EndLine{T: "end", State: state, Exposed: exposed, Outage: r.exposure.Outage.End(now), At: now}
+	line := history.EndLine{T: "end", State: state, Exposed: exposed, Outage: r.watch.Exposure.Outage.End(now), At: now}
 	if outputs != nil {
 		v, err := journal.Encode(redact.MarkOutput(r.scrub, cty.ObjectVal(outputs)))
 		if err != nil {
@@ -365,7 +273,7 @@ func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed
 
 func (r *runner) recordStop(err error, exposed time.Duration, now time.Time) error {
 	line := history.StopLine{
-		T: "stop", Status: outcome.StatusOf(err), Message: r.scrub.String(prose.OneLine(err.Error())), Exposed: exposed, Outage: r.exposure.Outage.End(now), At: now,
+		T: "stop", Status: outcome.StatusOf(err), Message: r.scrub.String(prose.OneLine(err.Error())), Exposed: exposed, Outage: r.watch.Exposure.Outage.End(now), At: now,
 		Exit: Outcome{Err: err, sent: r.sent}.ExitCode(),
 	}
 	if te, ok := errors.AsType[*taskError](err); ok {

@@ -1,7 +1,6 @@
 package runs
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/runnote"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -38,7 +38,7 @@ func (x *taskRun) listTakeovers(ctx context.Context, look engine.Look) ([]string
 	if !x.changesCluster() || x.outside.TakenOverBy != nil {
 		return nil, nil
 	}
-	notes := x.listNotes()
+	notes := x.notes.List()
 	ids := slices.Concat(x.state.Head.TakesOver, x.listRunsInVariable())
 	unfinished := lists.Filter(notes, func(n Note) bool { return n.IsUnfinished() && x.isForeign(n.RunID) })
 	if len(unfinished) > 0 && !x.aborting && x.state.End == nil {
@@ -47,20 +47,12 @@ func (x *taskRun) listTakeovers(ctx context.Context, look engine.Look) ([]string
 			return nil, err
 		}
 		for _, n := range unfinished {
-			if n.Job == digestJob(x.runner.program) || slices.Contains(maskers, n.RunID) {
+			if n.Job == runnote.DigestJob(x.runner.program) || slices.Contains(maskers, n.RunID) {
 				ids = append(ids, n.RunID)
 			}
 		}
 	}
-	return keepResumable(ids, notes), nil
-}
-
-// keepResumable leaves out the runs that the notes show as closed or taken over.
-func keepResumable(ids []string, notes []Note) []string {
-	return lists.Filter(lists.Union(ids), func(id string) bool {
-		n, _ := findNote(notes, id)
-		return n.TakenOverBy == nil && !lease.IsClosed(n)
-	})
+	return runnote.KeepResumable(ids, notes), nil
 }
 
 // takeOverWithoutChange is for a run that has succeeded and found nothing to change. If the other run was killed after
@@ -69,7 +61,7 @@ func (r *runner) takeOverWithoutChange(ctx context.Context) {
 	if len(r.state.Head.TakesOver) == 0 {
 		return
 	}
-	ids := keepResumable(r.state.Head.TakesOver, r.listNotes())
+	ids := runnote.KeepResumable(r.state.Head.TakesOver, r.notes.List())
 	if len(ids) == 0 {
 		return
 	}
@@ -80,7 +72,7 @@ func (r *runner) takeOverWithoutChange(ctx context.Context) {
 		})
 		return
 	}
-	r.leaveNote(ctx, ids)
+	r.notes.Leave(ctx, ids)
 }
 
 func describeBusy(hosts []string) string {
@@ -125,23 +117,25 @@ func (x *taskRun) awaitCommands(ctx context.Context, takesOver []string) (isOutd
 	if len(takesOver) == 0 || x.hasAwaitedCommands {
 		return false, nil
 	}
-	x.notes.mu.Lock()
-	defer x.notes.mu.Unlock()
-	if x.notes.book == nil || len(lists.Without(takesOver, x.notes.taken...)) == 0 {
-		return false, nil
-	}
+	x.notes.BeforeTakeover(takesOver, func() {
+		err = x.awaitIdleHosts(ctx)
+		x.hasAwaitedCommands, isOutdated = err == nil, err == nil
+	})
+	return isOutdated, err
+}
+
+func (x *taskRun) awaitIdleHosts(ctx context.Context) error {
 	for isFirst := true; ; isFirst = false {
 		busy := lease.ListBusy(ctx, x.env.Lease)
 		if len(busy) == 0 {
-			x.hasAwaitedCommands = ctx.Err() == nil
-			return true, ctx.Err()
+			return ctx.Err()
 		}
 		what := describeBusy(busy)
 		if isFirst {
 			x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = what + "; waiting until it ends" }))
 		}
 		if err := x.waitUnlessStopped(ctx, 500*time.Millisecond); err != nil {
-			return false, fmt.Errorf("%s; wait until the command has ended, or stop it on the host: %w", what, err)
+			return fmt.Errorf("%s; wait until the command has ended, or stop it on the host: %w", what, err)
 		}
 	}
 }
@@ -152,7 +146,7 @@ func (r *runner) checkTakeovers(ids []string) error {
 		if !engine.IsRunID(id) || id == r.env.Identity.ID {
 			return outcome.Errorf(ErrInput, "cannot take over %q: that is not the full ID of another run", id)
 		}
-		n, _ := findNote(r.listNotes(), id)
+		n, _ := runnote.Find(r.notes.List(), id)
 		if n.End == string(RunOK) {
 			return outcome.Errorf(ErrDrift, "run %s has succeeded, so there is nothing to take over. Nothing was changed. To see the present state, run %s",
 				id, advice.Inline("check"))
@@ -169,10 +163,8 @@ func (r *runner) learnOfOthers(record *Record, notes []Note, stateDir string) {
 	if r.state.Head.Apart {
 		return
 	}
-	by := cmp.Or(history.ReadTakeover(record.Dir), lease.FindTakeover(notes, record.Identity.ID), findLaterCopy(record.Dir, notes))
-	r.outside.TakenOverBy = by
-	history.RememberTakeover(record.Dir, by)
-	n, _ := findNote(notes, record.Identity.ID)
+	r.outside.TakenOverBy = runnote.FindTakeover(record.Dir, notes)
+	n, _ := runnote.Find(notes, record.Identity.ID)
 	hasLastLine := r.state.Stop != nil && r.state.ProcessCount == n.Process // the note's own process has recorded its end, as after a failed output
 	if lease.IsClosed(n) && !hasLastLine {
 		r.outside.NotedEnd = n.End
@@ -181,15 +173,18 @@ func (r *runner) learnOfOthers(record *Record, notes []Note, stateDir string) {
 
 // checkNotes decides under the run lock whether a run may be resumed or aborted, and sets r.start.
 func (r *runner) checkNotes(ctx context.Context, record *Record, stateDir string) error {
-	r.learnOfOthers(record, r.listNotes(), stateDir)
+	r.learnOfOthers(record, r.notes.List(), stateDir)
 	r.start = next.Start(r.state, r.aborting, r.outside)
 	if err := r.start.Err(); err != nil {
 		return err
 	}
 	runsOnlyHooks := r.state.End != nil || r.outside.TakenOverBy != nil
-	unread := r.notes.book.WhyUnread()
+	unread := r.notes.WhyUnread()
 	switch {
-	case runsOnlyHooks, r.state.Head.Apart:
+	case runsOnlyHooks:
+		r.notes.Freeze()
+		return nil
+	case r.state.Head.Apart:
 		return nil
 	case unread != nil && ctx.Err() != nil:
 		return ErrInterrupted
@@ -200,33 +195,4 @@ func (r *runner) checkNotes(ctx context.Context, record *Record, stateDir string
 		return nil
 	}
 	return r.checkTakeovers(r.state.Head.TakesOver)
-}
-
-// findLaterCopy returns a takeover if the hosts know of a later process of the open run in dir than its run journal does.
-// A process records itself before it writes a note, so the run journal must be read after the notes.
-func findLaterCopy(dir string, notes []Note) *Takeover {
-	n, _ := findNote(notes, filepath.Base(dir))
-	if n.Process < 2 {
-		return nil
-	}
-	record, err := history.ReadBriefly(filepath.Dir(filepath.Dir(dir)), n.RunID)
-	if err != nil {
-		return nil
-	}
-	isClosed := record.State == RunOK || record.State == RunAborted
-	if isClosed || record.Mirrored || len(record.Processes) >= n.Process { // fleet workers pass a mirrored journal on
-		return nil
-	}
-	return &Takeover{RunID: n.RunID, User: n.User, Machine: n.Machine, Playbook: n.Playbook, IsCopy: true}
-}
-
-// rememberTakeovers marks those runs of the state directory that were taken over.
-func rememberTakeovers(stateDir string, notes []Note) {
-	if stateDir == "" {
-		return
-	}
-	for _, n := range notes {
-		dir := Folder(stateDir, n.RunID)
-		history.RememberTakeover(dir, cmp.Or(n.TakenOverBy, findLaterCopy(dir, notes)))
-	}
 }

@@ -115,3 +115,20 @@ func ExitCode(err error) int {
 
 // ErrLeftBehind is wrapped if a run's folder is only a copy.
 var ErrLeftBehind = errors.New("the run belongs to a fleet")
+
+// EndsProcess reports whether err says that the run journal cannot be written, or that the run lock is lost.
+func EndsProcess(err error) bool {
+	code := ExitCode(err)
+	return code == ExitState || code == ExitLocked
+}
+
+// CauseOf returns why a task has failed with err, in one line.
+func CauseOf(err error) string {
+	ds, _ := errors.AsType[engine.Diagnostics](err)
+	for _, d := range ds {
+		if d.Severity == engine.Error {
+			return prose.OneLine(d.Detail)
+		}
+	}
+	return prose.OneLine(err.Error())
+}

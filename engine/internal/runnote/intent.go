@@ -1,4 +1,4 @@
-package runs
+package runnote
 
 import (
 	"maps"
@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -21,7 +22,7 @@ var beyondFiles = []engine.Purpose{
 
 // describeIntent sums up a plan for the run's note. It does not depend on names of playbooks, so it also describes
 // copies and callers of the shipped ones. A task that only may run counts.
-func describeIntent(c engine.Cluster, entries []Entry) *lease.Intent {
+func describeIntent(c engine.Cluster, entries []planner.Entry) *lease.Intent {
 	in := &lease.Intent{}
 	endsUp := map[string]bool{}     // by host, whether the last task for etcd's unit lets it run
 	edited := map[string][]string{} // by host, the settings of the last edit
@@ -31,7 +32,7 @@ func describeIntent(c engine.Cluster, entries []Entry) *lease.Intent {
 			continue
 		}
 		isChange := e.Effect == engine.Change || e.Effect == engine.Destroy
-		if evaluate.IsUnknownLoop(e.Address) && (isChange || e.Kind == CallEntry) {
+		if evaluate.IsUnknownLoop(e.Address) && (isChange || e.Kind == planner.CallEntry) {
 			in.IsPartial = true
 		}
 		if !isChange {
@@ -67,7 +68,7 @@ func describeIntent(c engine.Cluster, entries []Entry) *lease.Intent {
 }
 
 // findUnitState reports whether a task lets etcd run. That is not known for another unit, or if the task only enables it.
-func findUnitState(c engine.Cluster, e Entry) (isUp, isKnown bool) {
+func findUnitState(c engine.Cluster, e planner.Entry) (isUp, isKnown bool) {
 	isEtcd := slices.Contains(evaluate.ListKnownTexts(getArgument(e, "unit")), c.On(e.Host).Unit)
 	state := strings.Join(evaluate.ListKnownTexts(getArgument(e, "state")), "")
 	isUp = slices.Contains([]string{"started", "restarted", "unmasked"}, state)
@@ -75,7 +76,7 @@ func findUnitState(c engine.Cluster, e Entry) (isUp, isKnown bool) {
 	return isUp, isEtcd && (isUp || isDown)
 }
 
-func listSettingNames(e Entry) []string {
+func listSettingNames(e planner.Entry) []string {
 	settings := getArgument(e, "settings")
 	if settings.IsNull() || !settings.IsKnown() {
 		return nil
@@ -84,7 +85,7 @@ func listSettingNames(e Entry) []string {
 }
 
 // getArgument returns null for an argument that the entry lacks, or that is sensitive.
-func getArgument(e Entry, name string) cty.Value {
+func getArgument(e planner.Entry, name string) cty.Value {
 	isGiven := e.Args != cty.NilVal && e.Args.Type().IsObjectType() && e.Args.Type().HasAttribute(name)
 	if !isGiven || e.Args.GetAttr(name).IsMarked() {
 		return cty.NullVal(cty.DynamicPseudoType)

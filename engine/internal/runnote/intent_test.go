@@ -1,4 +1,4 @@
-package runs
+package runnote
 
 import (
 	"encoding/json"
@@ -7,14 +7,15 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
 )
 
 func TestNoteIntent(t *testing.T) {
 	type args = map[string]cty.Value
-	change := func(purpose engine.Purpose, host string, a args) Entry {
-		return Entry{Definition: &engine.Type{Purpose: purpose}, Effect: engine.Change, Place: engine.InPhase, Host: host, Args: cty.ObjectVal(a)}
+	change := func(purpose engine.Purpose, host string, a args) planner.Entry {
+		return planner.Entry{Definition: &engine.Type{Purpose: purpose}, Effect: engine.Change, Place: engine.InPhase, Host: host, Args: cty.ObjectVal(a)}
 	}
-	unit := func(host, name, state string) Entry {
+	unit := func(host, name, state string) planner.Entry {
 		return change(engine.RunsUnit, host, args{"unit": cty.StringVal(name), "state": cty.StringVal(state)})
 	}
 	mask, start := unit("a", "etcd", "masked"), unit("a", "etcd", "started")
@@ -24,7 +25,7 @@ func TestNoteIntent(t *testing.T) {
 	loop := change(engine.RunsUnit, "", nil)
 	loop.Address, loop.Args = "task.start[*]", cty.NilVal
 
-	for intent, entries := range map[string][]Entry{
+	for intent, entries := range map[string][]planner.Entry{
 		`{"starts":["a"]}`:                              {mask, start},
 		`{"stops":["a"]}`:                               {mask, rescue, skipped, unit("a", "exporter", "started"), unit("a", "etcd", "enabled")},
 		`{"stops":["a"],"partial":true}`:                {mask, loop},
