@@ -299,6 +299,9 @@ type Call struct {
 	// Outputs is what the called playbook yields, with the types as far as they
 	// are known without its values.
 	Outputs map[string]cty.Type
+	// Choices has, for each variable that may choose a host, rounds or an argument in the called playbook, the
+	// expressions that may give its value. The other variables only decide conditions. With nil, each one may choose.
+	Choices map[string][]Expr
 	// Bind makes the called program with these values of its variables, some of
 	// which may be unknown in a plan.
 	Bind func(with cty.Value, s *Scope) (*Program, Diagnostics)

@@ -20,6 +20,10 @@ var (
 	// took effect: the operator is asked.
 	ErrBlind = errors.New("the effect cannot be checked")
 
+	// ErrNeedsAbort is wrapped by an error after which a resume cannot succeed. The run then ends with the advice
+	// to abort it.
+	ErrNeedsAbort = errors.New("the run cannot be resumed")
+
 	// ErrOthers is wrapped by the error of a task that only waited, and gave up
 	// because it has failed on another host: Look.Failed was closed.
 	ErrOthers = errors.New("the task has failed on another host")

@@ -285,6 +285,7 @@ func (b binder) buildCall(callee *Playbook, bound *bindings, t *check.Task) *eng
 	return &engine.Call{
 		Source:  source,
 		Outputs: outputs,
+		Choices: bound.listChoices(callee, t.Arg("with")),
 		Bind: func(with cty.Value, s *engine.Scope) (*engine.Program, engine.Diagnostics) {
 			names := b.names
 			if s != nil && s.Run != cty.NilVal {

@@ -73,7 +73,7 @@ var layers = []layer{
 	{path: "engine/internal/lease", ours: append(andContract("evaluate", "history", "outcome"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/next", ours: []string{"engine", "engine/internal/evaluate", "engine/internal/history", "engine/internal/outcome", "engine/world"}, others: engineLibraries}, // it reaches no host
 	{path: "engine/internal/planner", ours: append(andContract("evaluate", "history", "managed", "next", "observe", "outcome"), "engine/etcdflags"), others: engineLibraries},
-	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "managed", "outcome", "planner"), "engine/journal"), others: engineLibraries},
+	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "managed", "next", "outcome", "planner"), "engine/journal"), others: engineLibraries},
 	{path: "engine/internal/redact", ours: andContract("outcome", "planner"), others: engineLibraries},
 	{path: "engine/internal/watch", ours: []string{"engine", "engine/internal/evaluate", "engine/internal/history", "engine/internal/observe", "engine/world"}},
 	{path: "engine/internal/hooks", ours: andContract("evaluate", "event", "history", "next", "outcome"), others: engineLibraries},

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"io"
 	"os"
-	"path/filepath"
-	"syscall"
 )
 
 // EndDamaged replaces a damaged or missing journal by its records before the damage, and those that end returns for
@@ -15,8 +13,7 @@ func EndDamaged(dir string, end func(kept []json.RawMessage) ([]json.RawMessage,
 	if err := checkDir(dir); err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, fileName)
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|syscall.O_NOFOLLOW, 0o600)
+	f, err := openFile(dir, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return "", err
 	}
@@ -38,7 +35,7 @@ func EndDamaged(dir string, end func(kept []json.RawMessage) ([]json.RawMessage,
 		return "", err
 	}
 	all := append(beginning.Payloads, last...)
-	if err := ReplaceFile(path, Save(all)); err != nil {
+	if err := ReplaceFile(f.Name(), Save(all)); err != nil {
 		return "", err
 	}
 	noteCount(dir, uint64(len(all)))

@@ -56,7 +56,7 @@ func checkDir(dir string) error {
 
 func openFile(dir string, flags int) (*os.File, error) {
 	path := filepath.Join(dir, fileName)
-	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o600)
 	if errors.Is(err, syscall.ELOOP) {
 		return nil, fmt.Errorf("%w: %s is a symbolic link", ErrPerms, path)
 	}

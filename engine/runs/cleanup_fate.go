@@ -56,8 +56,8 @@ func (w *runWalk) giveUpCleanup(why string, err error) {
 // listUnreachedCleanup returns the cleanup that the run still owes. The tasks of a called playbook are not known
 // without the arguments of its call, so the call is named instead.
 func (w *runWalk) listUnreachedCleanup() (names []string) {
-	for i, ph := range w.program.Phases {
-		key := w.phaseKey(i)
+	for _, ph := range w.program.Phases {
+		key := w.position().Key(ph)
 		if w.state.Phases[key].State == history.PhaseBegun || w.state.HasUnfinishedRescue(ph, w.prefix, key) {
 			names = append(names, w.listCleanup(ph, evaluate.NewScope(w.env.Identity))...)
 		}
@@ -69,8 +69,8 @@ func (w *runWalk) listUnreachedCleanup() (names []string) {
 			names = append(names, "any cleanup within "+strings.TrimSuffix(call, "/"))
 		}
 	}
-	t, first := evaluate.FindWayBack(w.program)
-	if t != nil && w.state.HasEntered(w.phaseKey(first)) && w.state.WayBack.State != history.WayBackDone {
+	if w.position().IsCoveredByWayBack() && w.state.WayBack.State != history.WayBackDone {
+		t, _ := evaluate.FindWayBack(w.program)
 		names = append(names, w.prefix+"task."+t.Name)
 	}
 	return names

@@ -188,8 +188,8 @@ func (x *taskRun) evaluateLostOutputs(ctx context.Context, lost []string) (cty.V
 	w.program = &wanted
 	w.runsNothingAgain = !x.mayRunAgain() || len(x.findUsers(lost...).Due) == 0
 	s := evaluate.NewScope(x.env.Identity)
-	for i, ph := range wanted.Phases {
-		p := &runPhase{runWalk: w, ph: ph, key: w.phaseKey(i), effects: newPhaseEffects()}
+	for _, ph := range wanted.Phases {
+		p := w.newPhase(ph)
 		for _, t := range p.allTasks() {
 			if err := p.restoreResults(ctx, t, s); err != nil {
 				return cty.NilVal, err

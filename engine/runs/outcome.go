@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -11,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/event"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -94,17 +97,13 @@ func (r *runner) newFailure(err error) *Failure {
 			f.Subject = te.ds[0].Subject
 		}
 	}
-	advised := f.Cause
-	if refusal, ok := errors.AsType[*world.Refusal](err); ok {
-		for _, check := range refusal.Failed {
-			advised += " " + check.Help
-		}
+	f.GoOn, f.Spared = event.ChooseGoOn(r.state, r.needsAbort(err)), r.state.ListSpared()
+	switch back := r.state.WayBack; {
+	case back.State == history.WayBackDone:
+		f.WayBack, f.Owing = "done", nil
+	case back.IsUnfinished():
+		f.WayBack = "unfinished"
 	}
-	f.GoOn = event.ChooseGoOn(r.env.Identity.ID, advised)
-	if f.Spared = r.state.ListSpared(); len(f.Spared) > 0 {
-		f.GoOn = advice.Command("abort", r.env.Identity.ID)
-	}
-	r.adviseOnWayBack(f)
 	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
 		f.GoOn = ""
 	}
@@ -113,6 +112,25 @@ func (r *runner) newFailure(err error) *Failure {
 	}
 	f.Cause = r.scrub.String(f.Cause)
 	return f
+}
+
+// needsAbort reports whether a resume would fail with err again.
+func (r *runner) needsAbort(err error) bool {
+	if refusal, isRefusal := errors.AsType[*world.Refusal](err); isRefusal {
+		return slices.ContainsFunc(refusal.Failed, func(c world.Check) bool { return c.NeedsAbort })
+	}
+	findings, _ := errors.AsType[engine.Diagnostics](err)
+	return errors.Is(err, engine.ErrNeedsAbort) || slices.ContainsFunc(findings, r.isFinalCondition)
+}
+
+// isFinalCondition reports whether the error_message of a playbook's condition advises the abort of this run, and no
+// resume. That is how the author of a playbook says engine.ErrNeedsAbort.
+func (r *runner) isFinalCondition(d engine.Diagnostic) bool {
+	advises := func(verb string) bool {
+		return strings.Contains(prose.OneLine(d.Detail), advice.Command(verb, r.env.Identity.ID))
+	}
+	isCondition := d.Code == CodeAssert || d.Code == CodeCondition
+	return isCondition && advises("abort") && !advises("resume")
 }
 
 // notBegun returns the outcome of a run that ended before its first task.

@@ -98,7 +98,8 @@ func (x *taskRun) guardProbe(v *world.Verdict) error {
 	defer x.mu.Unlock()
 	if evaluate.HasHealthyVoter(&x.world.Cluster, host) {
 		return &world.Refusal{Failed: []world.Check{{
-			ID: "can-start", Text: "the member on " + host + " serves again, so the start of its replacement cannot be probed",
+			ID: "can-start", NeedsAbort: true,
+			Text: "the member on " + host + " serves again, so the start of its replacement cannot be probed",
 			Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + ", and start a new run if you still want to replace the member",
 		}}}
 	}

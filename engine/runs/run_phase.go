@@ -26,19 +26,19 @@ type runWalk struct {
 	runsNothingAgain   bool // see mayRunAgain
 }
 
-// phaseKey names the phase with index i in the run journal.
-func (w *runWalk) phaseKey(i int) string { return history.PhaseKey(w.prefix, i) }
+func (w *runWalk) newPhase(ph *engine.Phase) *runPhase {
+	return &runPhase{runWalk: w, ph: ph, key: w.position().Key(ph), effects: newPhaseEffects()}
+}
 
 func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
 	if w.aborting {
 		defer w.noteIdentity(s)
 	}
-	for i, ph := range w.program.Phases {
+	for _, ph := range w.program.Phases {
 		if err := w.beforePhase(ctx, ph, s); err != nil {
 			return err
 		}
-		p := &runPhase{runWalk: w, ph: ph, key: w.phaseKey(i), effects: newPhaseEffects()}
-		if err := p.run(ctx, s); err != nil {
+		if err := w.newPhase(ph).run(ctx, s); err != nil {
 			return w.afterPhase(ctx, ph, s, err)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
-	"github.com/etcdplay/etcdplay/engine/internal/event"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -477,14 +476,45 @@ func TestAssertAndConfirm(t *testing.T) {
 	}
 }
 
-func TestChooseGoOn(t *testing.T) {
-	for cause, verb := range map[string]string{
-		"it does not answer":                          "resume",
-		"begin a new run after `etcdplay abort A`":    "abort",
-		"close the other run with `etcdplay abort B`": "resume",
-		"`etcdplay resume A`, or `etcdplay abort A`":  "resume",
+// The command that follows a failure does not depend on the text of a task's error, but on that of a playbook's author.
+func TestAdviceAfterAFailure(t *testing.T) {
+	failWith := func(err error) func(*bench) *engine.Task {
+		return func(b *bench) *engine.Task {
+			b.site.before = func(string) error { return engine.Definite(err) }
+			return b.add("one", "one")
+		}
+	}
+	assert := func(message string) func(*bench) *engine.Task {
+		return func(b *bench) *engine.Task {
+			text := strings.ReplaceAll(message, "ID", b.env.Identity.ID)
+			return task(assertType, "holds", map[string]engine.Expr{"condition": lit(cty.False), "error_message": str(text)})
+		}
+	}
+	quoteAbort := func(b *bench) *engine.Task {
+		return failWith(errors.New("the command has printed: etcdplay abort " + b.env.Identity.ID))(b)
+	}
+	for name, c := range map[string]struct {
+		task func(*bench) *engine.Task
+		verb string
+	}{
+		"an ordinary error":     {failWith(errors.New("no room")), "resume"},
+		"a final error":         {failWith(engine.Tag(errors.New("the files are gone"), engine.ErrNeedsAbort)), "abort"},
+		"a final refusal":       {failWith(&world.Refusal{Failed: []world.Check{{ID: "Q7", NeedsAbort: true}}}), "abort"},
+		"an error quotes abort": {quoteAbort, "resume"},
+		"the author says abort": {assert("Start a new run after `etcdplay abort ID`."), "abort"},
+		"the author says both":  {assert("Run `etcdplay resume ID`, or `etcdplay abort ID`."), "resume"},
+		"another run":           {assert("Close the other run with `etcdplay abort B`."), "resume"},
 	} {
-		want(t, cause, event.ChooseGoOn("A", cause), "etcdplay "+verb+" A")
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t)
+			o := Run(t.Context(), b.program(&engine.Phase{Tasks: []*engine.Task{c.task(b)}}), b.env, nil, RunOptions{StateDir: b.state})
+			want(t, "the advice", o.Failure.GoOn, "etcdplay "+c.verb+" "+o.RunID)
+			events, err := Follow(b.record(), nil).Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			want(t, "the advice of a follower", events[len(events)-1].Failure.GoOn, o.Failure.GoOn)
+		})
 	}
 }
 

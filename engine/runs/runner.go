@@ -274,7 +274,7 @@ func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed
 func (r *runner) recordStop(err error, exposed time.Duration, now time.Time) error {
 	line := history.StopLine{
 		T: "stop", Status: outcome.StatusOf(err), Message: r.scrub.String(prose.OneLine(err.Error())), Exposed: exposed, Outage: r.watch.Exposure.Outage.End(now), At: now,
-		Exit: Outcome{Err: err, sent: r.sent}.ExitCode(),
+		Exit: Outcome{Err: err, sent: r.sent}.ExitCode(), NeedsAbort: r.needsAbort(err),
 	}
 	if te, ok := errors.AsType[*taskError](err); ok {
 		line.Task, line.Host, line.Message = te.address, te.host, r.scrub.String(te.cause())

@@ -71,6 +71,8 @@ func (x *taskRun) checkReturned() []world.Check {
 		ID:   "Q7",
 		Text: m.Label() + state + ", but this run would stop it and remove it as failed",
 		Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + "; to remove the member anyway, start a new run with even_if_healthy",
+
+		NeedsAbort: true,
 	}}
 }
 

@@ -3,10 +3,13 @@ package runs
 import (
 	"context"
 	"errors"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -105,6 +108,26 @@ func TestTakeover(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNextRunEndsTheNoteOfADamagedRun(t *testing.T) {
+	m := newTeam(t)
+	m.ada.leaveOpen(m.ada.job("job"))
+	if err := os.Remove(filepath.Join(m.ada.record().Dir, "journal")); err != nil {
+		t.Fatal(err)
+	}
+	_, err := OpenRun(m.ada.state, m.ada.env.Identity.ID)
+	damaged, isDamaged := errors.AsType[*DamagedError](err)
+	if !isDamaged {
+		t.Fatalf("got %v, want a damaged run journal", err)
+	}
+	if _, err := damaged.CloseRun("ada", time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	want(t, "notes after the abort", m.notes(), "ada unfinished")
+	m.ada.env.Identity.ID = "20261122T095700Z-0003"
+	wantCode(t, Run(t.Context(), m.ada.job("other"), m.ada.env, nil, RunOptions{StateDir: m.ada.state}), ExitOK)
+	want(t, "notes after the next run", m.notes(), "ada ok; ada aborted")
 }
 
 func TestTakeoverWaitsForCommand(t *testing.T) {

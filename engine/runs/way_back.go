@@ -9,7 +9,6 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
@@ -97,10 +96,8 @@ func (w *runWalk) runWayBack(ctx context.Context, s *engine.Scope, cause error) 
 	} else if err := w.recordWayBack(unused); err != nil { // what a killed process has read is out of date
 		return err
 	}
-	p := &runPhase{
-		runWalk: &runWalk{runner: w.runner, program: w.program, prefix: w.prefix, back: back},
-		ph:      w.program.Phases[phase], key: w.phaseKey(phase), effects: newPhaseEffects(),
-	}
+	inWayBack := &runWalk{runner: w.runner, program: w.program, prefix: w.prefix, back: back}
+	p := inWayBack.newPhase(w.program.Phases[phase])
 	task, text := describeCause(cause)
 	err := p.runTask(ctx, t, engine.InRescue, evaluate.ScopeOfWayBack(p.ph, s, cty.StringVal(task), cty.StringVal(w.scrub.String(text))))
 
@@ -144,15 +141,4 @@ func (p *runPhase) advanceWayBack() error {
 func (r *runner) recordWayBack(l history.WayBackLine) error {
 	l.T, l.At = "back", r.env.now()
 	return r.record(l)
-}
-
-// adviseOnWayBack corrects how to go on, if the run has turned back.
-func (r *runner) adviseOnWayBack(f *Failure) {
-	switch l := r.state.WayBack; {
-	case l.State == history.WayBackDone:
-		f.WayBack, f.GoOn = "done", advice.Command("abort", r.env.Identity.ID)
-		f.Owing = nil
-	case l.IsUnfinished():
-		f.WayBack, f.GoOn = "unfinished", advice.Command("resume", r.env.Identity.ID)
-	}
 }

@@ -23,6 +23,8 @@ type Check struct {
 	Holds bool   `json:"holds"` // false refuses the change
 	Text  string `json:"text"`  // what was found and counted, whether the check holds or not
 	Help  string `json:"help"`  // when refused: what to do instead
+	// NeedsAbort says that the refusal is final for this run, so that a resume cannot help.
+	NeedsAbort bool `json:"-"`
 }
 
 // OK reports whether every check holds.

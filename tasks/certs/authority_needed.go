@@ -45,8 +45,8 @@ func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, aft
 			if next, err := readStaged(ctx, l.Host, w.CertFile); err != nil {
 				return err
 			} else if !next.IsIssued(after) {
-				return fmt.Errorf("%s on %s was not changed: it would lose the CA of %s on %s, which is in use; "+
-					"start a new run after %s", file, owner, w.CertFile, host, advice.Inline("abort", l.RunID))
+				return engine.Tag(fmt.Errorf("%s on %s was not changed: it would lose the CA of %s on %s, which is in use; "+
+					"start a new run after %s", file, owner, w.CertFile, host, advice.Inline("abort", l.RunID)), engine.ErrNeedsAbort)
 			}
 		}
 	}

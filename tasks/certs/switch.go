@@ -134,8 +134,8 @@ func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, se
 			}
 		}
 		if !fits {
-			return nil, fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; start a new run after %s",
-				o.file, keys.host.Name(), advice.Inline("abort", run))
+			return nil, engine.Tag(fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; start a new run after %s",
+				o.file, keys.host.Name(), advice.Inline("abort", run)), engine.ErrNeedsAbort)
 		}
 	}
 	if !slices.ContainsFunc(files, func(file string) bool { return next(file) != file || seen[file].IsLink }) {

@@ -13,7 +13,8 @@ import (
 //
 //	the value that was chosen   on, on_each, for_each, arguments, outputs
 //	the present value           when, conditions, assertions, until, arguments that are true or false,
-//	                            and the states that a task waits for
+//	                            the states that a task waits for, and the variables of a called playbook that
+//	                            only decide such conditions
 
 // Choosing returns the scope for the expressions that choose.
 func Choosing(s *engine.Scope) *engine.Scope {
@@ -32,13 +33,20 @@ func Choosing(s *engine.Scope) *engine.Scope {
 
 // ChoosesBy reports whether the task's host, rounds or arguments depend on a result of another task.
 func ChoosesBy(t *engine.Task, other, result string) bool {
-	choices := []engine.Expr{t.On, t.OnEach, t.ForEach}
+	choices := append([]engine.Expr{t.On, t.OnEach, t.ForEach}, listChoosingArguments(t)...)
+	return slices.ContainsFunc(choices, func(e engine.Expr) bool { return ExprUses(e, other, []string{result}) })
+}
+
+func listChoosingArguments(t *engine.Task) (choices []engine.Expr) {
+	if t.Call != nil && t.Call.Choices != nil {
+		return slices.Concat(slices.Collect(maps.Values(t.Call.Choices))...)
+	}
 	for _, a := range t.Type.Args {
 		if t.Args != nil && a.Type != cty.Bool {
 			choices = append(choices, t.Args.Expr(a.Name))
 		}
 	}
-	return slices.ContainsFunc(choices, func(e engine.Expr) bool { return ExprUses(e, other, []string{result}) })
+	return choices
 }
 
 // BindArguments evaluates the arguments of a task.
@@ -56,15 +64,15 @@ func BindArguments(t *engine.Task, s *engine.Scope) (cty.Value, engine.Diagnosti
 	attrs := Attributes(chosen)
 	for name, v := range attrs {
 		isState := v.Type() == cty.Bool || (waits && !isText(v.Type()))
-		isOfCall := t.Call != nil && len(listBooleans(v)) > 0
+		passedStates := listPassedStates(t.Call, v)
 		switch {
-		case !isState && !isOfCall, !mayUseChosen(t.Args.Expr(name), s):
+		case !isState && len(passedStates) == 0, !mayUseChosen(t.Args.Expr(name), s):
 		case presentErrors.HasErrors():
 			return present, presentErrors
 		case isState:
 			attrs[name] = present.GetAttr(name)
 		default:
-			attrs[name] = withBooleansOf(v, present.GetAttr(name))
+			attrs[name] = withPresent(v, present.GetAttr(name), passedStates)
 		}
 	}
 	return cty.ObjectVal(attrs), ds
@@ -99,25 +107,27 @@ func isText(ty cty.Type) bool {
 	return ty == cty.String || (ty.IsCollectionType() && ty.ElementType() == cty.String)
 }
 
-// listBooleans returns the names of the attributes that are true or false, if v is an object.
-func listBooleans(v cty.Value) (names []string) {
-	if !v.Type().IsObjectType() || !v.IsKnown() || v.IsNull() {
+// listPassedStates returns those of the values for a called playbook that choose nothing. call may be nil.
+func listPassedStates(call *engine.Call, with cty.Value) (names []string) {
+	if call == nil || !with.Type().IsObjectType() || !with.IsKnown() || with.IsNull() {
 		return nil
 	}
-	for name, ty := range v.Type().AttributeTypes() {
-		if ty == cty.Bool {
+	for name, ty := range with.Type().AttributeTypes() {
+		_, mayChoose := call.Choices[name]
+		onlyDecidesConditions := call.Choices != nil && !mayChoose
+		if ty == cty.Bool || onlyDecidesConditions {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// withBooleansOf returns the values for a called playbook, with the present value of each permission or condition.
-func withBooleansOf(chosen, present cty.Value) cty.Value {
+// withPresent returns the values for a called playbook, with the present value for each of the names.
+func withPresent(chosen, present cty.Value, names []string) cty.Value {
 	plain, marks := chosen.Unmark()
 	attrs := plain.AsValueMap()
-	for _, name := range listBooleans(chosen) {
-		attrs[name] = cty.UnknownVal(cty.Bool)
+	for _, name := range names {
+		attrs[name] = cty.UnknownVal(attrs[name].Type())
 		if hasAttribute(present, name) {
 			attrs[name] = present.GetAttr(name)
 		}

@@ -9,7 +9,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/managed"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -98,14 +100,12 @@ type Question struct {
 	Done string
 }
 
-// ChooseGoOn returns the command that follows a failure. A task whose message advises the abort of its run,
-// and no resume, says thereby that a resume cannot help.
-func ChooseGoOn(id, cause string) string {
-	resume, abort := advice.Command("resume", id), advice.Command("abort", id)
-	if strings.Contains(cause, abort) && !strings.Contains(cause, resume) {
-		return abort
+// ChooseGoOn returns Failure.GoOn; see next.Advise.
+func ChooseGoOn(s *history.State, needsAbort bool) string {
+	if next.Advise(s, needsAbort).Action == next.Close {
+		return advice.Command("abort", s.Head.ID)
 	}
-	return resume
+	return advice.Command("resume", s.Head.ID)
 }
 
 // Inform returns the event that shows a playbook's message. task is any event of the task that has the message.

@@ -338,7 +338,7 @@ func (f *Follower) takeStop(l history.StopLine) []Event {
 	}
 	f.ended, f.code = true, exitCode(l)
 	return append(evs, f.summary(l.At, l.Status, &Failure{
-		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: ChooseGoOn(f.state.Head.ID, l.Message),
+		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: ChooseGoOn(f.state, l.NeedsAbort),
 	}))
 }
 

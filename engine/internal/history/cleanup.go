@@ -2,7 +2,6 @@ package history
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -130,9 +129,7 @@ func (f *State) isRescuingBeside(address string) bool {
 
 // taskOfRound returns an address without its last key.
 func taskOfRound(address string) string {
-	caller := evaluate.CallPath(address)
-	name, _, _ := strings.Cut(address[len(caller):], "[")
-	return caller + name
+	return evaluate.CallPath(address) + "task." + evaluate.TaskName(address)
 }
 
 func addressOfRound(c cleanup) string { return c.address }

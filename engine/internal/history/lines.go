@@ -216,6 +216,8 @@ type StopLine struct {
 	Outage  time.Duration  `json:"no_quorum_ns,omitempty"`
 	Exit    int            `json:"exit,omitempty"` // the exit code of the process
 	At      time.Time      `json:"at"`
+
+	NeedsAbort bool `json:"needs_abort,omitempty"` // see engine.ErrNeedsAbort; earlier releases have not recorded it
 }
 
 // EndLine closes the run for good.

@@ -56,7 +56,10 @@ func (f *State) LeftOpen(address string) (IntentLine, bool) {
 
 // ListLeftOpen returns the addresses of LeftOpen, sorted.
 func (f *State) ListLeftOpen() []string {
-	return lists.Filter(slices.Sorted(maps.Keys(f.Open)), func(address string) bool { return f.sent[address].last < f.ProcessCount })
+	return lists.Filter(slices.Sorted(maps.Keys(f.Open)), func(address string) bool {
+		_, isLeftOpen := f.LeftOpen(address)
+		return isLeftOpen
+	})
 }
 
 // HasIntent reports whether any process has begun a change for the task, a round of it, or a task that it calls.

@@ -86,9 +86,9 @@ func (b *Notebook) merge() noteFiles {
 	return all
 }
 
-// Write stores a run's own note and its takeovers, in one round trip. The same request removes old notes, and gives
+// Write stores a run's own note and its news about other runs, in one round trip. The same request removes old notes, and gives
 // each host the ends and takeovers that it has missed. Write returns an error only if no host has stored the notes.
-func (b *Notebook) Write(ctx context.Context, own Note, takeovers ...Note) error {
+func (b *Notebook) Write(ctx context.Context, own Note, others ...Note) error {
 	present, absent := b.lease.splitHosts()
 	all := b.merge()
 	f := newNoteFile(b.cluster, own)
@@ -96,7 +96,7 @@ func (b *Notebook) Write(ctx context.Context, own Note, takeovers ...Note) error
 		f.Missed = lists.Union(absent, b.failed)
 	}
 	all.add(f)
-	for _, n := range takeovers {
+	for _, n := range others {
 		all.add(newNoteFile(b.cluster, n))
 	}
 	kept := all.prune(own.RunID)

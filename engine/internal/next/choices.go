@@ -33,9 +33,8 @@ func (w Walk) Choices(s *engine.Scope) map[string]cty.Value {
 	return chosen
 }
 
-// Condition decides whether the when of a round or of a phase, which has these tasks, may be evaluated.
-// A condition on the name of a host or a member may
-// check the present, or choose a host. Nothing tells these two uses apart.
+// Condition decides whether the when of a round or of a phase, which has these tasks, may be evaluated. A condition on
+// the name of a host or a member may check the present, or choose a host. Nothing tells these two uses apart.
 //
 //   - Continue: the condition is evaluated with the present results.
 //   - Refuse: a change has begun with another name, with which the condition would have another value.

@@ -14,6 +14,7 @@
 //	Walk.AfterStop       if the tasks have stopped: do rescue and always run? Walk.JudgeOpenChanges comes first.
 //	Walk.AfterPhase      if the phase has stopped: does the way back follow?
 //	EndAbort             once: is the run closed?
+//	Advise               if the process has stopped, and the run is open: does a resume or an abort follow?
 //
 // Close, from a method of Walk, stops the walk with the Cause Aborted. So does a way back that an abort has finished.
 // AfterPhase follows every stop within Phase, AfterRescue or the phase's tasks, so an abort also rolls back a phase that was rescued.
@@ -88,7 +89,7 @@ func (d Decision) Err() error {
 	if d.Action != Refuse {
 		return nil
 	}
-	return outcome.Errorf(outcome.ErrDrift, "%s", d.Reason)
+	return engine.Tag(outcome.Errorf(outcome.ErrDrift, "%s", d.Reason), engine.ErrNeedsAbort)
 }
 
 // Walk is the way of one process through one program: the playbook itself, one that it calls, or a hook.

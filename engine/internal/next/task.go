@@ -65,5 +65,5 @@ func (w Walk) isOutdated(t *engine.Task) bool {
 // isHeadingBack reports whether this process goes to the program's way back. The readings before it are not repeated
 // then: if a host does not answer, the way back has to say how to go on.
 func (w Walk) isHeadingBack() bool {
-	return w.isCoveredByWayBack() && (w.Aborts || w.State.WayBack.State == history.WayBackCommitted)
+	return w.IsCoveredByWayBack() && (w.Aborts || w.State.WayBack.State == history.WayBackCommitted)
 }

@@ -68,7 +68,7 @@ func (w Walk) BeforePhase(ph *engine.Phase, live *world.Cluster) Decision {
 func (w Walk) AfterPhase(ph *engine.Phase, cause Cause) Decision {
 	_, first := evaluate.FindWayBack(w.Program)
 	switch {
-	case !w.isCoveredByWayBack() || slices.Index(w.Program.Phases, ph) < first:
+	case !w.IsCoveredByWayBack() || slices.Index(w.Program.Phases, ph) < first:
 		return Decision{Action: Stop, Reason: "the run has not begun a phase with a way back"}
 	case w.InWayBack || evaluate.IsHook(w.Prefix):
 		return Decision{Action: Stop, Reason: "a way back and a hook have no way back"}
@@ -82,8 +82,8 @@ func (w Walk) AfterPhase(ph *engine.Phase, cause Cause) Decision {
 	return Decision{Action: GoBack, Reason: string(cause)}
 }
 
-// isCoveredByWayBack reports whether the program has a way back, and the run has begun its phase.
-func (w Walk) isCoveredByWayBack() bool {
+// IsCoveredByWayBack reports whether the program has a way back, and the run has begun its phase.
+func (w Walk) IsCoveredByWayBack() bool {
 	t, first := evaluate.FindWayBack(w.Program)
 	return t != nil && w.State.HasEntered(history.PhaseKey(w.Prefix, first))
 }

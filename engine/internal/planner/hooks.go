@@ -178,7 +178,7 @@ func (h *hookPlanner) planTasks(ctx context.Context, hook *engine.Hook, l histor
 			continue
 		}
 		e.Name, e.Number, e.Perhaps = e.Address, 0, !e.Skipped && (e.Perhaps || h.perhaps[l.Pair])
-		e.Recorded = h.resumed != nil && h.past.IsDone(e.Address)
+		e.Recorded = h.past.IsDone(e.Address)
 		e.Own, e.Action = e.Kind == TaskEntry, describeHook(l, phase)
 		h.entries = append(h.entries, e)
 	}

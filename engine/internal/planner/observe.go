@@ -65,7 +65,7 @@ func (w *planWalk) prepareObservation(t *engine.Task, e *Entry, s *engine.Scope)
 		}
 		l := w.newLook(reader)
 		l.Quiet = w.quiet
-		l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, w.joinedEndpoints(w.program))
+		l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, w.past.JoinedEndpoints(w.program))
 		l.At = func(ctx context.Context, name string) (conn.Reader, error) {
 			spec, ok := evaluate.FindHost(w.program, name)
 			if !ok {
@@ -186,7 +186,7 @@ func (w *planWalk) prepareCertain(t *engine.Task, e *Entry, s *engine.Scope) (ob
 // no longer applies once a resumed run has replaced the cluster.
 func (w *planWalk) newLook(host conn.Reader) engine.Look {
 	l := w.env.NewLook(w.program, host)
-	if w.resumed != nil && w.past.Replaced {
+	if w.past.Replaced {
 		l.Cluster.ID = ""
 	}
 	return l

@@ -129,7 +129,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	var replaced bool
 	var elsewhere []string
 	if m.resumed != nil {
-		replaced, elsewhere = m.past.Replaced, slices.Concat(m.past.Elsewhere, m.joinedEndpoints(p))
+		replaced, elsewhere = m.past.Replaced, slices.Concat(m.past.Elsewhere, m.past.JoinedEndpoints(p))
 	}
 	m.survey = func(ctx context.Context, silence engine.SilencePolicy) {
 		access := m.env.Access

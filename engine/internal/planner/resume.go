@@ -117,7 +117,7 @@ func (w *planWalk) awaitsFirstAnswer(cause error) bool {
 // planRecorded adds the entry of a round that is done according to the journal; false if
 // its lost results have to be read again.
 func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.DoneLine, place engine.Place) (cty.Value, bool) {
-	v, err := l.Results.Decode()
+	v, err := l.ResultsFor(t)
 	if err != nil || l.Type != t.Type.Name || l.Place != place {
 		return cty.NilVal, false
 	}
@@ -131,11 +131,7 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	if t.Call != nil {
 		e.Kind = CallEntry
 	}
-	if e.Skipped {
-		e.Results = evaluate.NullResults(t, outcome.Skipped)
-	} else if e.Results, err = history.ConvertDone(t, l, v); err != nil {
-		return cty.NilVal, false
-	}
+	e.Results = v
 	w.warnOfLost(t, l, r.Scope)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return e.Results, true
@@ -177,12 +173,4 @@ func (m *planner) rememberUnreachable(host string, err error) {
 		defer m.mu.Unlock()
 		m.resumed.dead[host] = err
 	}
-}
-
-// JoinedEndpoints is that of the run which the plan continues, if there is one.
-func (m *planner) joinedEndpoints(p *engine.Program) []string {
-	if m.resumed == nil {
-		return nil
-	}
-	return m.past.JoinedEndpoints(p)
 }

@@ -99,7 +99,8 @@ func (k *Keeper) Leave(ctx context.Context, takesOver []string) {
 	own := k.describeUnfinished()
 	k.own, k.taken = &own, append(k.taken, takesOver...)
 	by := &history.Takeover{RunID: own.RunID, User: own.User, Machine: own.Machine, Playbook: own.Playbook, At: k.run.Now().UTC()}
-	err := k.book.Write(ctx, own, lists.Map(takesOver, func(id string) lease.Note { return lease.Note{RunID: id, TakenOverBy: by} })...)
+	takeovers := lists.Map(takesOver, func(id string) lease.Note { return lease.Note{RunID: id, TakenOverBy: by} })
+	err := k.book.Write(ctx, own, append(takeovers, listMissedEnds(k.run.StateDir, k.book.List())...)...)
 	if err == nil {
 		RememberTakeovers(k.run.StateDir, k.book.List())
 		for _, id := range takesOver {
@@ -115,6 +116,30 @@ func (k *Keeper) Leave(ctx context.Context, takesOver []string) {
 		detail += " Tell the operator of run " + id + " neither to resume nor to abort that run."
 	}
 	k.run.Warn(engine.Diagnostic{Severity: engine.Warning, Summary: "Run note not written", Detail: detail})
+}
+
+// listMissedEnds returns the ends of the runs that the state directory has as closed, and the hosts as unfinished. A run
+// with a damaged run journal is closed without the hosts, and the hosts may be down at the end of any run.
+func listMissedEnds(stateDir string, notes []lease.Note) (ended []lease.Note) {
+	if stateDir == "" {
+		return nil
+	}
+	for _, n := range lists.Filter(notes, lease.Note.IsUnfinished) {
+		record, err := history.ReadBriefly(stateDir, n.RunID)
+		if err != nil {
+			continue // the run of another machine
+		}
+		wasContinuedElsewhere := n.Process > len(record.Processes)
+		if isClosed(record) && !wasContinuedElsewhere {
+			n.End = string(record.State)
+			ended = append(ended, n)
+		}
+	}
+	return ended
+}
+
+func isClosed(r *history.Record) bool {
+	return r.State == history.RunOK || r.State == history.RunAborted
 }
 
 // End tells the hosts that the run has ended, if they may know of it. end is a value of lease.Note.End.

@@ -45,8 +45,7 @@ func findLaterCopy(dir string, notes []lease.Note) *history.Takeover {
 	if err != nil {
 		return nil
 	}
-	isClosed := record.State == history.RunOK || record.State == history.RunAborted
-	if isClosed || record.Mirrored || len(record.Processes) >= n.Process { // fleet workers pass a mirrored journal on
+	if isClosed(record) || record.Mirrored || len(record.Processes) >= n.Process { // fleet workers pass a mirrored journal on
 		return nil
 	}
 	return &history.Takeover{RunID: n.RunID, User: n.User, Machine: n.Machine, Playbook: n.Playbook, IsCopy: true}

@@ -110,7 +110,7 @@ func closeDamaged(ctx context.Context, ui *console.Console, damaged *runs.Damage
 		return err
 	}
 	ui.Notice("summary", "", fmt.Sprintf("Run %s is closed. The damaged run journal is kept as %s. To see the state of the cluster, run %s. "+
-		"If the hosts have no note of the run's end, other machines report it as unfinished until a run has --take-over %[1]s.",
+		"If the hosts have no note of the run's end, other machines report it as unfinished until a run from this machine makes a change, or a run has --take-over %[1]s.",
 		damaged.RunID, copied, advice.Inline("check")))
 	return nil
 }

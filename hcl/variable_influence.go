@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -16,12 +17,30 @@ func (p *Playbook) IsTimeout(variable string) bool {
 	return p.valid && p.influenceOf(variable) == setsTimeouts
 }
 
+// listChoices returns engine.Call.Choices. with is nil if the call passes nothing.
+func (bound *bindings) listChoices(callee *Playbook, with *syntax.Expr) map[string][]engine.Expr {
+	if with == nil {
+		return nil
+	}
+	items, computed := bound.playbook.listPassed(with)
+	choices := map[string][]engine.Expr{}
+	for _, v := range callee.Playbook.Variables {
+		if callee.influenceOf(v.Name) != setsAnything {
+			continue
+		}
+		named := lists.Filter(items, func(item *syntax.Expr) bool { return item.Name == v.Name })
+		choices[v.Name] = lists.Map(slices.Concat(named, computed), func(x *syntax.Expr) engine.Expr { return bound.engineExpr(x, check.Anything) })
+	}
+	return choices
+}
+
 // influence is what depends on a variable. Each value includes the ones before it.
 type influence int
 
 const (
 	setsNothing influence = iota
 	setsTimeouts
+	setsConditions // preconditions, postconditions, assertions and until; a when may choose a host
 	setsAnything
 )
 
@@ -52,10 +71,11 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 	f.add(setsTimeouts, t.Timeout)
 	f.add(setsAnything, t.On, t.OnEach, t.Parallel, t.Become, t.ForEach, t.When)
 	for _, c := range slices.Concat(t.Pre, t.Post) {
-		f.add(setsAnything, c.Condition)
+		f.add(setsConditions, c.Condition)
 	}
 	if r := t.Retry; r != nil {
-		f.add(setsAnything, r.Attempts, r.Interval, r.Backoff, r.MaxInterval, r.Until)
+		f.add(setsAnything, r.Attempts, r.Interval, r.Backoff, r.MaxInterval)
+		f.add(setsConditions, r.Until)
 	}
 	callee := f.p.callees[t]
 	for _, arg := range t.Args {
@@ -63,6 +83,8 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 		case callee != nil && arg.Name == "with":
 			f.addPassed(callee, arg)
 		case engine.RoleOf(t.Type) == engine.Assert && arg.Name == "error_message":
+		case engine.RoleOf(t.Type) == engine.Assert:
+			f.add(setsConditions, arg)
 		default:
 			f.add(setsAnything, arg)
 		}
