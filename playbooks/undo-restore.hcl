@@ -96,9 +96,20 @@ phase "stop" {
   when        = local.goes_back
   on_all      = local.hosts
 
+  # Somebody may start the old members while this phase is interrupted.
+  task "etcd_old_cluster_check" "old_cluster" {
+    run  = var.run
+    lost = local.lost
+  }
+
   task "systemd_unit" "halt_new" {
     state          = "masked"
     allow_downtime = true
+
+    precondition {
+      condition     = length(task.old_cluster.problems) == 0
+      error_message = "The rollback was not continued: ${join("; ", task.old_cluster.problems)}. ${task.old_cluster.instead}"
+    }
   }
 
   task "etcd_restore_check" "final" {

@@ -18,7 +18,7 @@ import (
 func Types() []*engine.Type {
 	return []*engine.Type{
 		DataDir(), Installed(), Member(), Remains(), Restore(), Save(), Status(), Survivor(), Swap(), Trial(),
-		undo.PointType(), undo.CheckType(), undo.Type(),
+		undo.PointType(), undo.CheckType(), undo.OldClusterType(), undo.Type(),
 	}
 }
 

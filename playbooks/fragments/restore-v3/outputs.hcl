@@ -4,7 +4,7 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.data_loss.is_counted ? local.lost_in_all : null
+  value       = local.data_loss.is_counted ? max(local.lost_in_all, local.lost_unswapped) : null
   description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
 }
 
@@ -68,6 +68,8 @@ output "inventory_members" { value = local.hosts[*].name }
 locals {
   # If clients wrote after task.last_data, while the run was interrupted, the swaps have counted again.
   lost_in_all = etcd::loss_after_stop(local.data_loss, task.last_data, [for s in task.swap : s.recounted]).revisions
+
+  lost_unswapped = etcd::loss_after_stop(local.data_loss, task.data_set_aside, []).revisions
 
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot && !contains(local.to_enable, h.name)]

@@ -53,7 +53,7 @@ func readDataDirOnce(ctx context.Context, l engine.Look, q datadir.Request) (dat
 }
 
 type dataDirArgs struct {
-	Path      *string `play:"path,abspath,nosecret" doc:"The data directory." default:"cluster.data_dir"`
+	Path      *string `play:"path,abspath,nosecret" doc:"The data directory, or a directory member that was set aside in it." default:"cluster.data_dir"`
 	WALDir    *string `play:"wal_dir,abspath,nosecret" doc:"The WAL directory, if etcd runs with --wal-dir." default:"as in the unit's settings; with another path, member/wal in it"`
 	SkipPages bool    `play:"skip_pages" doc:"Read only the state of the database, which takes no time however large it is. Damage is then found only by chance." default:"false"`
 }
@@ -105,7 +105,8 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 		db, _ := l.Host.Stat(ctx, ondisk.DefaultDirs(dir).Database()) // the reading reports what is wrong with it
 		progress.Allow(l, 2*db.Size)                                  // its pages are checked, and its keys are hashed
 	}
-	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
+	isMember := strings.HasPrefix(dir, l.Cluster.DataDir+"/member.before-")
+	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, IsMember: isMember, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
 	}
 	if dir == l.Cluster.DataDir {

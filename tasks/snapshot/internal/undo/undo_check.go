@@ -87,6 +87,7 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 		LockedOut:   cluster.Refused && hosts.haveElected(),
 		Problems:    hosts.listObstacles(),
 		Writes:      hosts.listWrites(),
+		OldRevision: hosts.findOldRevision(),
 		Running:     hosts.names(func(h restoredHost) bool { return h.Running && !h.Failing }),
 		Unmasked:    hosts.names(func(h restoredHost) bool { return !h.Masked }),
 		OldUnmasked: hosts.names(func(h restoredHost) bool { return !h.point.Masked || h.point.Running }),
@@ -95,7 +96,6 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 	}
 	for _, h := range hosts {
 		r.OldClusterID = cmp.Or(r.OldClusterID, h.point.ClusterID)
-		r.OldRevision = max(r.OldRevision, h.point.Revision)
 		r.OldToken = cmp.Or(r.OldToken, h.point.Token)
 		if h.usage != nil && h.usage.End.IsAfter(oldcluster.Position{Term: r.Term, Index: r.Index}) {
 			r.ClusterID, r.Term, r.Index = h.owner, h.usage.End.Term, h.usage.End.Index
@@ -113,6 +113,13 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 		r.Problems, r.Instead = []string{change + " since the restore"}, hosts.adviseRestore(ctx, l, a)
 	}
 	return r, nil
+}
+
+func (all restoredHosts) findOldRevision() (revision int64) {
+	for _, h := range all {
+		revision = max(revision, h.point.Revision)
+	}
+	return revision
 }
 
 // isReplaced reports whether there is anything to undo. It is true if no host can tell.

@@ -78,7 +78,7 @@ func (all restoredHosts) surveyOldCluster(ctx context.Context, l engine.Look) wo
 // judgeOldCluster adds to r what the old cluster, if it runs again, means for the way back. It reports whether that
 // cluster has gone on without a swapped member, which makes all other findings irrelevant.
 func (all restoredHosts) judgeOldCluster(old *world.Cluster, run string, r *undoCheckResults) (isSuperseded bool) {
-	superseded := all.listSuperseded(old, r.OldRevision)
+	superseded := all.listSuperseded(old, all.findOldRevision())
 	if len(superseded) == 0 {
 		r.Problems = append(r.Problems, all.listUnproven(old)...)
 		return false
