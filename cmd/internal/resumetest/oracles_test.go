@@ -131,7 +131,8 @@ func (o *operator) checkRollback() {
 // checkAborted requires that the run is closed, and that abort has admitted any cleanup that it skipped. If
 // the abort has met a fault, a cleanup or a hook may have failed instead.
 func (o *operator) checkAborted(end exit, hasMetFault bool) {
-	if end.code != 0 && end.code != unknownCode && !hasMetFault {
+	hasFailedByFault := hasMetFault && end.code == 1
+	if end.code != 0 && end.code != unknownCode && !hasFailedByFault {
 		o.t.Errorf("abort exited with code %d", end.code)
 	}
 	switch got := o.readResult(); got.state {

@@ -51,7 +51,8 @@ func (o *operator) planAndRun(args ...string) exit {
 	if len(o.listApplied()) > faults { // no plan foresees that
 		return end
 	}
-	changes := lists.Filter(o.readTrace()[gates:], gate.beginsChange)
+	passed := o.readTrace()[gates:]
+	changes := lists.Filter(passed, gate.beginsChange)
 	ran := lists.Map(changes, func(g gate) string { return g.step })
 	for _, step := range ran {
 		isNamed := slices.ContainsFunc(plan, func(p plannedStep) bool { return p.covers(step) })
@@ -66,17 +67,12 @@ func (o *operator) planAndRun(args ...string) exit {
 	isLeftOpen := hasOpenChange && end.code == unknownCode
 	isComplete := end.code == 0 || (args[0] == "abort" && !isLeftOpen)
 	for _, p := range plan {
-		step := stepOf(p.Task)
-		if isComplete && p.isCommand() && p.Effect == "change" && p.isCertain() && !o.hasBegun(gates, step) {
+		hasBegun := slices.ContainsFunc(passed, func(g gate) bool { return g.step == stepOf(p.Task) })
+		if isComplete && p.isCommand() && p.Effect == "change" && p.isCertain() && !hasBegun {
 			o.t.Errorf("%s has not run %s, which its plan names as certain", args[0], p.Task)
 		}
 	}
 	return end
-}
-
-// hasBegun reports whether a step is in the trace, behind so many gates.
-func (o *operator) hasBegun(gates int, step string) bool {
-	return slices.ContainsFunc(o.readTrace()[gates:], func(g gate) bool { return g.step == step })
 }
 
 // readPlan returns the entries of a command's dry run, which meets no fault.
