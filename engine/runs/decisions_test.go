@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -22,10 +25,11 @@ type story struct {
 	tried  []string // keys, in order
 	stopAt string   // the key after whose change the operator presses Ctrl-C
 	stop   chan struct{}
+	leader string // what the task leader reads
 }
 
 func newStory(t *testing.T) *story {
-	s := &story{bench: newBench(t)}
+	s := &story{bench: newBench(t), leader: "a"}
 	s.site.before = func(key string) error {
 		s.tried = append(s.tried, key)
 		if key == s.stopAt {
@@ -55,6 +59,32 @@ func (s *story) withWayBack(ph *engine.Phase) *engine.Phase {
 	}}
 	ph.Rescue = append(ph.Rescue, back)
 	return ph
+}
+
+type nameResults struct {
+	Name string `play:"name"`
+}
+
+// readLeader returns a reading, and a change whose key is "drain-" and its result.
+func (s *story) readLeader() (reading, drain *engine.Task) {
+	ty := engine.Define(engine.Spec[struct{}, string, nameResults]{
+		Name: "leader", Doc: "Reads.", Effect: engine.Read, Where: engine.Controller, Volatile: true,
+		Observe: func(context.Context, engine.Look, struct{}) (string, error) { return s.leader, nil },
+		Plan: func(engine.Planning, struct{}, string) (engine.Planned, nameResults) {
+			return engine.Planned{}, nameResults{}
+		},
+		Report: func(_ struct{}, name string) nameResults { return nameResults{name} },
+	})
+	return task(ty, "leader", nil), s.changeLeader("drain")
+}
+
+func (s *story) changeLeader(name string) *engine.Task {
+	key := ofLeader(func(leader string) cty.Value { return cty.StringVal(name + "-" + leader) })
+	return task(s.site.addType(nil), name, map[string]engine.Expr{"key": key, "value": str("v")})
+}
+
+func ofLeader(f func(name string) cty.Value) engine.Expr {
+	return expr{tasks: []string{"leader"}, f: func(s *engine.Scope) cty.Value { return f(s.Tasks["leader"].GetAttr("name").AsString()) }}
 }
 
 // play runs one process, in which the changes with these keys fail. A key that ends with ^C is followed by Ctrl-C instead.
@@ -87,7 +117,7 @@ func (s *story) planChanges(operation string) string {
 	if err != nil {
 		return ""
 	}
-	certain := lists.Filter(plan.Entries, func(e Entry) bool { return e.Kind == TaskEntry && e.Needed && !e.Perhaps })
+	certain := lists.Filter(plan.Entries, func(e Entry) bool { return e.Kind == TaskEntry && e.Needed && !e.Perhaps && e.Doubt == "" })
 	return strings.Join(lists.Map(certain, func(e Entry) string { return e.Args.GetAttr("key").AsString() }), " ")
 }
 
@@ -105,30 +135,70 @@ func TestPlanAndRunDecideAlike(t *testing.T) {
 		phases[1].When = lit(cty.False)
 		return phases
 	}
+	emptyLoop := func(s *story) []*engine.Phase {
+		phases := plain(s)
+		phases[0].Tasks[0].OnEach = lit(cty.ListValEmpty(cty.Object(map[string]cty.Type{"name": cty.String})))
+		return phases
+	}
+	lostAnswer := func(s *story) []*engine.Phase {
+		s.site.after = func(string) error { return conn.ErrOutcomeUnknown }
+		return []*engine.Phase{{Tasks: []*engine.Task{s.lostCommand()}, Always: s.tasks("tidy")}}
+	}
+	chooseByArgument := func(s *story) []*engine.Phase {
+		reading, drain := s.readLeader()
+		return []*engine.Phase{{Tasks: []*engine.Task{reading, drain, s.changeLeader("enable")}}}
+	}
+	chooseByCondition := func(s *story) []*engine.Phase {
+		reading, drain := s.readLeader()
+		enable := s.add("enable", "enable-b")
+		enable.When = ofLeader(func(leader string) cty.Value { return cty.BoolVal(leader == "b") })
+		return []*engine.Phase{{Tasks: []*engine.Task{reading, drain, enable}}}
+	}
+	waitForChange := func(s *story) []*engine.Phase {
+		phases := chooseByCondition(s)
+		phases[0].Tasks[1] = s.add("drain", "drain-a")
+		return phases
+	}
+	takeOver := func(s *story) { history.RememberTakeover(s.record().Dir, &Takeover{RunID: "20261122T095600Z-0002"}) }
+	elect := func(s *story) { s.leader = "b" }
+	const asks = "a question" // the operation is not tried
 	for name, c := range map[string]struct {
 		phases        func(*story) []*engine.Phase
-		faults        []string // of the run, and of each resume before the last process
-		resume, abort string   // the changes of the last process
+		faults        []string     // of the run, and of each resume before the last process
+		meanwhile     func(*story) // before the last process; may be nil
+		resume, abort string       // the changes of the last process
 	}{
-		"a phase without cleanup":    {plain, []string{"e"}, "e", ""},
-		"a rescued phase":            {plain, []string{"c"}, "b c tidy d e", ""},
-		"a failed rescue":            {plain, []string{"c undo"}, "undo b c tidy d e", "undo"},
-		"a rescue that fails again":  {plain, []string{"b undo", "undo b"}, "undo b c tidy d e", "undo"},
-		"a failed always":            {plain, []string{"tidy"}, "tidy d e", "undo tidy"},
-		"before the way back":        {withWayBack, []string{"a"}, "a b c tidy d e", ""},
-		"Ctrl-C behind a way back":   {withWayBack, []string{"d^C"}, "e", "halt old"},
-		"Ctrl-C and a failed rescue": {withWayBack, []string{"b^C undo"}, "undo b c tidy d e", "undo halt old"},
-		"a finished way back":        {withWayBack, []string{"e"}, "", ""},
-		"an unfinished way back":     {withWayBack, []string{"e old"}, "old", "old"},
-		"a skipped way back":         {skippedWayBack, []string{"d^C"}, "e", ""},
+		"a phase without cleanup":       {plain, []string{"e"}, nil, "e", ""},
+		"a rescued phase":               {plain, []string{"c"}, nil, "b c tidy d e", ""},
+		"a failed rescue":               {plain, []string{"c undo"}, nil, "undo b c tidy d e", "undo"},
+		"a rescue that fails again":     {plain, []string{"b undo", "undo b"}, nil, "undo b c tidy d e", "undo"},
+		"a failed always":               {plain, []string{"tidy"}, nil, "tidy d e", "undo tidy"},
+		"before the way back":           {withWayBack, []string{"a"}, nil, "a b c tidy d e", ""},
+		"Ctrl-C behind a way back":      {withWayBack, []string{"d^C"}, nil, "e", "halt old"},
+		"Ctrl-C and a failed rescue":    {withWayBack, []string{"b^C undo"}, nil, "undo b c tidy d e", "undo halt old"},
+		"a finished way back":           {withWayBack, []string{"e"}, nil, "", ""},
+		"an unfinished way back":        {withWayBack, []string{"e old"}, nil, "old", "old"},
+		"a skipped way back":            {skippedWayBack, []string{"d^C"}, nil, "e", ""},
+		"a run that was taken over":     {plain, []string{"c undo"}, takeOver, "", ""},
+		"an empty loop":                 {emptyLoop, []string{"c undo"}, nil, "undo b c tidy d e", "undo"},
+		"a command that may be running": {lostAnswer, []string{""}, nil, asks, ""},
+		"an argument has chosen":        {chooseByArgument, []string{"drain-a^C"}, elect, "enable-a", ""},
+		"a condition may choose":        {chooseByCondition, []string{"drain-a^C"}, elect, "", ""},
+		"a condition sees the present":  {waitForChange, []string{"drain-a^C"}, elect, "enable-b", ""},
 	} {
 		for operation, changes := range map[string]string{"resume": c.resume, "abort": c.abort} {
+			if changes == asks {
+				continue
+			}
 			t.Run(name+"/"+operation, func(t *testing.T) {
 				s := newStory(t)
 				s.p = s.program(c.phases(s)...)
 				s.play("run", c.faults[0])
 				for _, faults := range c.faults[1:] {
 					s.play("resume", faults)
+				}
+				if c.meanwhile != nil {
+					c.meanwhile(s)
 				}
 				want(t, "the plan", s.planChanges(operation), changes)
 				s.play(operation, "")

@@ -12,6 +12,7 @@
 //
 // Further lines with - or + continue the text, with their indentation. Without +, the text is
 // removed. The test is a pattern for -run in the file's package, or "./other/package PATTERN".
+// Each optional line "shows: TEXT" has a text that the failing test has to print.
 package mutanttest
 
 import (
@@ -84,6 +85,8 @@ func TestMutants(t *testing.T) {
 			t.Errorf("the judge names no rule that the bug breaks: %v\n%s", err, out)
 		case !strings.Contains(out, "--- FAIL: "):
 			t.Errorf("no test reports the bug; the code does not compile, crashes or hangs: %v\n%s", err, out)
+		case slices.ContainsFunc(m.shows, func(text string) bool { return !strings.Contains(out, text) }):
+			t.Errorf("want each of %q in the failure:\n%s", m.shows, out)
 		}
 	})
 }
@@ -92,6 +95,7 @@ func TestMutants(t *testing.T) {
 type mutant struct {
 	bug, file, pkg, test string
 	old, new             []string // lines
+	shows                []string
 }
 
 // planted returns the text of the file with the bug.
@@ -163,6 +167,8 @@ func parse(t *testing.T, list string) []mutant {
 			m.file = value
 		case key == "test:" && m.test == "":
 			m.test = value
+		case key == "shows:":
+			m.shows = append(m.shows, value)
 		case key == "-" && m.new == nil:
 			m.old = append(m.old, value)
 		case key == "+":

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -129,8 +130,8 @@ func (x *comparison) compareEnds() {
 
 var taskReference = regexp.MustCompile(`task\.\w+`)
 
-// isInOpenCondition reports whether the run has failed in a condition that reads a task which, according to the
-// plan, may be skipped. The results of a skipped task are null.
+// isInOpenCondition reports whether the run has failed in a condition that reads a task which was skipped, although
+// the plan could not know that. The results of a skipped task are null.
 func (x *comparison) isInOpenCondition(f *runs.Failure) bool {
 	isOpen := slices.ContainsFunc(x.plan.Entries, func(e runs.Entry) bool { return e.Address == f.Address && e.Perhaps })
 	if !isOpen || f.Subject == nil {
@@ -144,15 +145,38 @@ func (x *comparison) isInOpenCondition(f *runs.Failure) bool {
 	condition, isCondition := strings.CutPrefix(strings.TrimSpace(lines[f.Subject.Start.Line-1]), "when = ")
 	caller := f.Address[:strings.LastIndex(f.Address, "/")+1]
 	return isCondition && slices.ContainsFunc(taskReference.FindAllString(condition, -1), func(task string) bool {
-		return x.mayBeSkipped(caller + task)
+		return x.wasSkippedUnforeseen(caller + task)
 	})
 }
 
-// mayBeSkipped reports whether the plan does not know if a task, or one of its rounds, runs.
-func (x *comparison) mayBeSkipped(address string) bool {
+// wasSkippedUnforeseen reports whether the run has skipped a task, or one of its rounds, that the plan has left open. A
+// task that is open only because of its phase does not count once that phase runs.
+func (x *comparison) wasSkippedUnforeseen(address string) bool {
 	return slices.ContainsFunc(x.plan.Entries, func(e runs.Entry) bool {
-		return e.Perhaps && lastKey.ReplaceAllString(e.Address, "") == address
+		end, hasEnded := x.ends[e.Address]
+		wasSkipped := !hasEnded || end.Status == runs.Skipped
+		return e.Perhaps && wasSkipped && lastKey.ReplaceAllString(e.Address, "") == address
 	})
+}
+
+func TestOnlyAnOpenConditionMayFail(t *testing.T) {
+	for name, c := range map[string]struct {
+		isOpen bool // the task that the condition reads
+		status runs.Status
+		want   bool
+	}{
+		"it was open, and is skipped":      {true, runs.Skipped, true},
+		"only its phase was open":          {true, runs.OK, false},
+		"the plan knew that it is skipped": {false, runs.Skipped, false},
+	} {
+		x := comparison{trial: &trial{c: &cluster{}}, ends: map[string]runs.Event{"task.a": {Status: c.status}}}
+		x.playbook.files = map[string]string{"main.hcl": "when = task.a.count > 0"}
+		x.plan = &runs.Plan{Entries: []runs.Entry{{Address: "task.a", Perhaps: c.isOpen}, {Address: "task.b", Perhaps: true}}}
+		failure := &runs.Failure{Address: "task.b", Subject: &engine.Range{File: "main.hcl", Start: engine.Pos{Line: 1}}}
+		if got := x.isInOpenCondition(failure); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
 }
 
 // leavesOpen reports whether the plan said that what failed is known only during the run: the rounds
