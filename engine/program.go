@@ -247,6 +247,10 @@ type Task struct {
 
 	Call *Call // for the type playbook; else nil
 
+	// Chosen is the same task of a called playbook, bound with the values that a resumed caller has kept; nil if they
+	// are the present ones.
+	Chosen *Task
+
 	Templates []OwnTemplate
 	// Withheld names the results from which the playbook makes secrets. They are neither shown nor recorded.
 	Withheld []string
@@ -302,6 +306,8 @@ type Call struct {
 	// Choices has, for each variable that may choose a host, rounds or an argument in the called playbook, the
 	// expressions that may give its value. The other variables only decide conditions. With nil, each one may choose.
 	Choices map[string][]Expr
+	// Branches has the variables on which a when of the called playbook depends.
+	Branches []string
 	// Bind makes the called program with these values of its variables, some of
 	// which may be unknown in a plan.
 	Bind func(with cty.Value, s *Scope) (*Program, Diagnostics)
@@ -345,11 +351,9 @@ type Scope struct {
 	Self   cty.Value            // this task's results; cty.NilVal but in postconditions and until
 	Error  cty.Value            // object({task, message}); cty.NilVal but in rescue
 	Plan   cty.Value            // object({versions, hosts}); cty.NilVal but in a headline
-	// Chosen has, for a resumed run, the results that replace those of Tasks where a task chooses its host, its rounds
-	// and its arguments. The engine makes that replacement, so an Expr ignores it.
-	Chosen map[string]cty.Value
-	// ChosenEach replaces Each in the same way; cty.NilVal if Each is the same.
-	ChosenEach cty.Value
+	// Chosen has, for a resumed run, the values with which tasks have begun, and that have changed since. Named has
+	// those of them that name a host or a member. The engine lays them over the scope, so an Expr ignores them.
+	Chosen, Named Overlay
 	// Kept is where an Expr keeps values that depend on Tasks alone, for the rounds of one loop:
 	// Tasks does not change meanwhile. Nil keeps none.
 	Kept *sync.Map
@@ -370,3 +374,9 @@ const (
 	InRescue Place = "rescue"
 	InAlways Place = "always"
 )
+
+// Overlay has other values for some of those in a Scope.
+type Overlay struct {
+	Tasks map[string]cty.Value
+	Each  cty.Value // cty.NilVal if it is the same
+}

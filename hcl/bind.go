@@ -283,9 +283,10 @@ func (b binder) buildCall(callee *Playbook, bound *bindings, t *check.Task) *eng
 		outputs[name] = v.Type()
 	}
 	return &engine.Call{
-		Source:  source,
-		Outputs: outputs,
-		Choices: bound.listChoices(callee, t.Arg("with")),
+		Source:   source,
+		Outputs:  outputs,
+		Choices:  bound.listChoices(callee, t.Arg("with")),
+		Branches: callee.listBranches(),
 		Bind: func(with cty.Value, s *engine.Scope) (*engine.Program, engine.Diagnostics) {
 			names := b.names
 			if s != nil && s.Run != cty.NilVal {

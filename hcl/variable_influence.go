@@ -25,7 +25,7 @@ func (bound *bindings) listChoices(callee *Playbook, with *syntax.Expr) map[stri
 	items, computed := bound.playbook.listPassed(with)
 	choices := map[string][]engine.Expr{}
 	for _, v := range callee.Playbook.Variables {
-		if callee.influenceOf(v.Name) != setsAnything {
+		if callee.influenceOf(v.Name)&(setsBranches|setsChoices) == 0 {
 			continue
 		}
 		named := lists.Filter(items, func(item *syntax.Expr) bool { return item.Name == v.Name })
@@ -34,27 +34,38 @@ func (bound *bindings) listChoices(callee *Playbook, with *syntax.Expr) map[stri
 	return choices
 }
 
-// influence is what depends on a variable. Each value includes the ones before it.
+// listBranches returns engine.Call.Branches.
+func (p *Playbook) listBranches() (names []string) {
+	for _, v := range p.Playbook.Variables {
+		if p.influenceOf(v.Name)&setsBranches != 0 {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
+// influence is the set of things that depend on a variable.
 type influence int
 
 const (
-	setsNothing influence = iota
-	setsTimeouts
-	setsConditions // preconditions, postconditions, assertions and until; a when may choose a host
-	setsAnything
+	setsTimeouts   influence = 1 << iota
+	setsConditions           // preconditions, postconditions, assertions and until
+	setsBranches             // a when, which may check the present or choose a host
+	setsChoices              // hosts, rounds, arguments and all else
 )
 
 func (p *Playbook) influenceOf(variable string) influence {
 	p.findInfluences.Do(func() {
 		f := influenceFinder{p: p, variables: map[string]influence{}, locals: map[string]influence{}}
 		for _, phase := range p.Phases {
-			f.add(setsAnything, phase.When, phase.Hosts)
+			f.add(setsBranches, phase.When)
+			f.add(setsChoices, phase.Hosts)
 		}
 		for _, t := range p.Tasks {
 			f.addTask(t.Task)
 		}
 		for _, o := range p.Playbook.Playbook.Outputs {
-			f.add(setsAnything, o.Value)
+			f.add(setsChoices, o.Value)
 		}
 		p.influences = f.variables
 	})
@@ -69,12 +80,13 @@ type influenceFinder struct {
 
 func (f *influenceFinder) addTask(t *syntax.Task) {
 	f.add(setsTimeouts, t.Timeout)
-	f.add(setsAnything, t.On, t.OnEach, t.Parallel, t.Become, t.ForEach, t.When)
+	f.add(setsBranches, t.When)
+	f.add(setsChoices, t.On, t.OnEach, t.Parallel, t.Become, t.ForEach)
 	for _, c := range slices.Concat(t.Pre, t.Post) {
 		f.add(setsConditions, c.Condition)
 	}
 	if r := t.Retry; r != nil {
-		f.add(setsAnything, r.Attempts, r.Interval, r.Backoff, r.MaxInterval)
+		f.add(setsChoices, r.Attempts, r.Interval, r.Backoff, r.MaxInterval)
 		f.add(setsConditions, r.Until)
 	}
 	callee := f.p.callees[t]
@@ -86,7 +98,7 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 		case engine.RoleOf(t.Type) == engine.Assert:
 			f.add(setsConditions, arg)
 		default:
-			f.add(setsAnything, arg)
+			f.add(setsChoices, arg)
 		}
 	}
 }
@@ -96,7 +108,7 @@ func (f *influenceFinder) addPassed(callee *Playbook, with *syntax.Expr) {
 	for _, item := range items {
 		f.add(callee.influenceOf(item.Name), item)
 	}
-	f.add(setsAnything, computed...)
+	f.add(setsChoices, computed...)
 }
 
 // listPassed returns the values of a call, each named for its variable. It can tell them apart in an object, a local,
@@ -132,9 +144,9 @@ func (f *influenceFinder) add(found influence, expressions ...*syntax.Expr) {
 		for _, ref := range f.p.usesOf(x).refs {
 			switch {
 			case ref.Root == "var":
-				f.variables[ref.Name] = max(f.variables[ref.Name], found)
-			case ref.Root == "local" && f.locals[ref.Name] < found:
-				f.locals[ref.Name] = found
+				f.variables[ref.Name] |= found
+			case ref.Root == "local" && found&^f.locals[ref.Name] != 0:
+				f.locals[ref.Name] |= found
 				f.add(found, f.p.Local(ref.Name))
 			}
 		}

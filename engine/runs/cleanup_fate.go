@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -28,13 +29,18 @@ func (r *runner) noteFailedCleanup(task string) {
 	r.noteCleanup(history.CleanupLine{Task: task, Rounds: rounds, Fate: history.CleanupFailed})
 }
 
+// withoutMoot leaves out the cleanup that a finished way back has made needless.
+func (r *runner) withoutMoot(addresses []string) []string {
+	return lists.Filter(addresses, func(address string) bool { return !next.IsMoot(r.state, r.program, address) })
+}
+
 // warnOfDueCleanup names the failed cleanup of earlier attempts, at the end of a run or a resume that has stopped with err.
 func (r *runner) warnOfDueCleanup(err error) {
-	due := r.state.ListOvertakenDue()
+	due := r.withoutMoot(r.state.ListOvertakenDue())
 	if err != nil { // the failure names these
 		due = lists.Filter(due, func(address string) bool { return !evaluate.BelongsTo(address, r.state.ListFailedCleanup()) })
 	}
-	if len(due) == 0 || r.state.WayBack.State == history.WayBackDone {
+	if len(due) == 0 {
 		return
 	}
 	r.warn(engine.Diagnostic{
@@ -122,10 +128,7 @@ func (p *runPhase) noteUnevaluated(t *engine.Task, err error) {
 
 // noteForgottenCleanup notes the cleanup that is still due, and that the abort has not come to.
 func (r *runner) noteForgottenCleanup() {
-	if r.state.WayBack.State == history.WayBackDone {
-		return
-	}
-	for _, task := range r.state.ListUnreachedDue() {
+	for _, task := range r.withoutMoot(r.state.ListUnreachedDue()) {
 		why := "They have failed in an earlier attempt of their phase."
 		if CallPath(task) != "" {
 			why = "They have failed in a called playbook that the run has since left."

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
 )
@@ -27,15 +25,17 @@ func decide[T any](w *runWalk, question func(next.Walk) T) T {
 	return question(w.position())
 }
 
-// keepChoices sets s.Chosen for the next task. No round that shares s may be running.
+// keepChoices prepares s for the next task. No round that shares s may be running.
 func (w *runWalk) keepChoices(s *engine.Scope) {
-	s.Chosen = decide(w, func(w next.Walk) map[string]cty.Value { return w.Choices(s) })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.position().KeepChoices(s)
 }
 
-// checkCondition refuses a when that could choose another host than before. No change has failed, so no cleanup follows.
-func (w *runWalk) checkCondition(when engine.Expr, tasks []*engine.Task, s *engine.Scope) error {
-	d := decide(w, func(w next.Walk) next.Decision { return w.Condition(when, tasks, s) })
-	return engine.Tag(d.Err(), errPaused)
+// checkConditions returns the refusal of a condition that could concern another host than before. No change has failed,
+// so no cleanup follows.
+func (w *runWalk) checkConditions(question func(next.Walk) next.Decision) error {
+	return engine.Tag(decide(w, question).Err(), errPaused)
 }
 
 // causeOf classifies the error with which a walk has stopped. An error may have several tags; the most restrictive counts.

@@ -159,6 +159,19 @@ func TestPlanAndRunDecideAlike(t *testing.T) {
 		phases[0].Tasks[1] = s.add("drain", "drain-a")
 		return phases
 	}
+	cleanUpByCondition := func(s *story) []*engine.Phase {
+		reading, drain := s.readLeader()
+		enable := s.add("enable", "enable-a")
+		enable.When = ofLeader(func(leader string) cty.Value { return cty.BoolVal(leader == "a") })
+		return []*engine.Phase{{Tasks: []*engine.Task{reading}}, {Name: "work", Tasks: []*engine.Task{drain}, Always: []*engine.Task{enable}}}
+	}
+	rescuedByCondition := func(s *story) []*engine.Phase {
+		reading, drain := s.readLeader()
+		work := s.phase("work", "c", "undo", "")
+		work.Tasks = slices.Insert(work.Tasks, 0, drain)
+		work.When = ofLeader(func(leader string) cty.Value { return cty.BoolVal(leader == "a") })
+		return []*engine.Phase{{Tasks: []*engine.Task{reading}}, work, s.phase("last", "d", "", "")}
+	}
 	takeOver := func(s *story) { history.RememberTakeover(s.record().Dir, &Takeover{RunID: "20261122T095600Z-0002"}) }
 	elect := func(s *story) { s.leader = "b" }
 	const asks = "a question" // the operation is not tried
@@ -184,6 +197,8 @@ func TestPlanAndRunDecideAlike(t *testing.T) {
 		"a command that may be running": {lostAnswer, []string{""}, nil, asks, ""},
 		"an argument has chosen":        {chooseByArgument, []string{"drain-a^C"}, elect, "enable-a", ""},
 		"a condition may choose":        {chooseByCondition, []string{"drain-a^C"}, elect, "", ""},
+		"a cleanup keeps its host":      {cleanUpByCondition, []string{"enable-a"}, elect, "enable-a", "enable-a"},
+		"a rescued phase chooses anew":  {rescuedByCondition, []string{"c"}, elect, "d", ""},
 		"a condition sees the present":  {waitForChange, []string{"drain-a^C"}, elect, "enable-b", ""},
 	} {
 		for operation, changes := range map[string]string{"resume": c.resume, "abort": c.abort} {
@@ -224,15 +239,46 @@ func (s *story) hasWarned(text string) bool {
 	return slices.ContainsFunc(s.events, func(e Event) bool { return len(e.Diagnostics) > 0 && strings.Contains(e.Diagnostics[0].Detail, text) })
 }
 
+// wantSkipped aborts the run, and expects that both the plan and the abort name a task as skipped.
+func (s *story) wantSkipped(t *testing.T, task string) {
+	t.Helper()
+	plan, err := PlanAbort(s.t.Context(), s.p, s.env, s.record(), false)
+	if err != nil || !slices.ContainsFunc(plan.Notes, func(d engine.Diagnostic) bool { return strings.Contains(d.Detail, task) }) {
+		t.Errorf("got the error %v, want a plan that names %s", err, task)
+	}
+	o := s.play("abort", "")
+	wantCode(t, o, ExitUnknown)
+	if !errors.Is(o.Err, ErrCleanupSkipped) || !strings.Contains(o.Failure.Cause, task) {
+		t.Errorf("got %v, want that the abort names %s", o.Err, task)
+	}
+}
+
+func TestFailedCleanupOfLeftCallIsNamed(t *testing.T) {
+	for name, addWayBack := range map[string]bool{"after a rescue": false, "after a way back": true} {
+		t.Run(name, func(t *testing.T) {
+			s := newStory(t)
+			call := task(callType, "call", map[string]engine.Expr{"source": str("called.hcl")})
+			call.Call = &engine.Call{Source: "called.hcl", Bind: func(cty.Value, *engine.Scope) (*engine.Program, engine.Diagnostics) {
+				return s.program(s.phase("called", "a", "", "tidy")), nil
+			}}
+			ph := s.phase("only", "", "undo", "")
+			ph.Tasks = []*engine.Task{call}
+			if addWayBack {
+				s.withWayBack(ph)
+			}
+			s.p = s.program(ph)
+			o := s.play("run", "a tidy")
+			want(t, "not retried", strings.Join(o.Failure.NotRetried, " "), "task.call/task.tidy")
+			s.wantSkipped(t, "task.call/task.tidy")
+		})
+	}
+}
+
 func TestCleanupThatFailedTwiceStaysDue(t *testing.T) {
 	t.Run("the next attempt fails earlier", func(t *testing.T) {
 		s := newTwiceFailed(t)
 		wantCode(t, s.play("resume", "undo a"), ExitFailed)
-		o := s.play("abort", "")
-		wantCode(t, o, ExitUnknown)
-		if !errors.Is(o.Err, ErrCleanupSkipped) || !strings.Contains(o.Failure.Cause, "task.undo") {
-			t.Errorf("got %v, want that the abort names task.undo", o.Err)
-		}
+		s.wantSkipped(t, "task.undo")
 	})
 	t.Run("the next attempt succeeds", func(t *testing.T) {
 		s := newTwiceFailed(t)
@@ -240,6 +286,17 @@ func TestCleanupThatFailedTwiceStaysDue(t *testing.T) {
 		if !s.hasWarned("their phase has since begun again: task.undo.") {
 			t.Error("the run has ended without a word about task.undo")
 		}
+	})
+	t.Run("a later rescue is for another host", func(t *testing.T) {
+		s := newStory(t)
+		reading, drain := s.readLeader()
+		work := &engine.Phase{Name: "work", Tasks: []*engine.Task{drain, s.add("c", "c")}, Rescue: []*engine.Task{s.changeLeader("enable")}}
+		s.p = s.program(&engine.Phase{Tasks: []*engine.Task{reading}}, work)
+		wantCode(t, s.play("run", "c enable-a"), ExitFailed)
+		s.leader = "b"
+		wantCode(t, s.play("resume", "enable-a c"), ExitFailed)
+		want(t, "the resume", strings.Join(s.tried, " "), "enable-a drain-b c enable-b")
+		s.wantSkipped(t, "task.enable")
 	})
 	t.Run("a later rescue does it", func(t *testing.T) {
 		s := newTwiceFailed(t)

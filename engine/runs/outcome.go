@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -86,7 +87,11 @@ func (r *runner) preferLostLease(err error) error {
 
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
-	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.state.ListUndone(), Owing: r.state.ListFailedCleanup(), IsDown: r.isDown}
+	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.state.ListUndone(), IsDown: r.isDown}
+	f.Owing = r.withoutMoot(r.state.ListFailedCleanup())
+	f.NotRetried = lists.Filter(f.Owing, func(task string) bool {
+		return r.state.HasLeftCall(task) || r.state.WayBack.State == history.WayBackDone
+	})
 	f.Earlier = r.state.ListEarlierChanges()
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
@@ -100,7 +105,7 @@ func (r *runner) newFailure(err error) *Failure {
 	f.GoOn, f.Spared = event.ChooseGoOn(r.state, r.needsAbort(err)), r.state.ListSpared()
 	switch back := r.state.WayBack; {
 	case back.State == history.WayBackDone:
-		f.WayBack, f.Owing = "done", nil
+		f.WayBack = "done"
 	case back.IsUnfinished():
 		f.WayBack = "unfinished"
 	}

@@ -143,7 +143,7 @@ func (p *runPhase) checkWhen(s *engine.Scope) (isSkipped bool, err error) {
 	if p.ph.When == nil {
 		return false, nil
 	}
-	if err := p.checkCondition(p.ph.When, p.ph.Tasks, s); err != nil {
+	if err := p.checkConditions(func(w next.Walk) next.Decision { return w.PhaseCondition(p.ph, s) }); err != nil {
 		return false, err
 	}
 	v, ds := p.ph.When.Eval(s)

@@ -117,7 +117,7 @@ func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 
 // enterCall returns the walk through the playbook that the task calls.
 func (x *taskRun) enterCall() (*runWalk, error) {
-	program, ds := x.t.Call.Bind(evaluate.CallValues(x.args), x.scope)
+	program, ds := evaluate.BindCall(x.t, x.args, x.scope)
 	if ds.HasErrors() {
 		return nil, ds
 	}

@@ -226,13 +226,14 @@ func (x *taskRun) checkPreconditions() error {
 
 // checkWhen decides on the task's when, and records that it is skipped.
 func (x *taskRun) checkWhen() (bool, error) {
-	if _, begun := x.openIntent(); x.t.When == nil || begun || x.runsAgain {
+	if _, begun := x.openIntent(); begun || x.runsAgain {
 		return false, nil // a task that was begun is always finished
 	}
-	if err := x.checkCondition(x.t.When, []*engine.Task{x.t}, x.scope); err != nil {
+	err := x.checkConditions(func(w next.Walk) next.Decision { return w.Conditions(x.t, x.address, x.place, x.scope) })
+	if err != nil || x.t.When == nil {
 		return false, err
 	}
-	v, ds := x.t.When.Eval(x.scope)
+	v, ds := evaluate.When(x.t, x.place, x.scope)
 	if ds.HasErrors() {
 		return false, ds
 	}

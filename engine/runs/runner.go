@@ -160,7 +160,7 @@ func scrubDiagnostics(s *Scrubber, ds engine.Diagnostics) engine.Diagnostics {
 func (r *runner) recordStart(operation string) error {
 	return r.record(history.IncarnationLine{
 		T: "incarnation", N: r.state.ProcessCount + 1, Operation: operation, PID: os.Getpid(),
-		User: r.by, At: r.env.now(),
+		User: r.by, At: r.env.now(), RecordsReadings: true,
 	})
 }
 

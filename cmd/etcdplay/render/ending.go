@@ -161,12 +161,16 @@ func (r *Reporter) failureText(ev runs.Event) string {
 			}
 		}
 	}
-	if len(f.Owing) > 0 {
+	const incomplete = "\n  The cleanup is incomplete: these tasks failed, and %s: %s.\n"
+	if retried := lists.Without(f.Owing, f.NotRetried...); len(retried) > 0 {
 		next := "resume retries them first"
 		if ev.Status == runs.OK { // an abort
 			next = "the run is closed, so do their work manually unless their errors advise otherwise"
 		}
-		fmt.Fprintf(&b, "\n  The cleanup is incomplete: these tasks failed, and %s: %s.\n", next, strings.Join(f.Owing, ", "))
+		fmt.Fprintf(&b, incomplete, next, strings.Join(retried, ", "))
+	}
+	if len(f.NotRetried) > 0 {
+		fmt.Fprintf(&b, incomplete, "they are not retried, so do their work manually", strings.Join(f.NotRetried, ", "))
 	}
 	if f.GoOn != "" {
 		how := r.describeRest(f) + " Fix the cause, then continue with:"

@@ -45,11 +45,17 @@ func LoopRounds(t *engine.Task, address string, s *engine.Scope) (rs []Round, kn
 	if !t.Looping() {
 		return []Round{{Address: address, Scope: s}}, true, nil
 	}
-	over := t.OnEach
+	over := choosingTask(t).OnEach
 	if over == nil {
-		over = t.ForEach
+		over = choosingTask(t).ForEach
 	}
-	v, ds := over.Eval(Choosing(s))
+	rs, known, ds = listRounds(t, address, s, Choosing(s), over)
+	return withPresentElements(t, address, s, rs), known, ds
+}
+
+// listRounds returns a round with the scope s for each element that over has in the scope from.
+func listRounds(t *engine.Task, address string, s, from *engine.Scope, over engine.Expr) (rs []Round, known bool, ds engine.Diagnostics) {
+	v, ds := over.Eval(from)
 	if ds.HasErrors() {
 		return nil, false, ds
 	}
@@ -83,7 +89,7 @@ func LoopRounds(t *engine.Task, address string, s *engine.Scope) (rs []Round, kn
 		seen[key] = true
 		rs = append(rs, newRound(t, address, s, key, elem))
 	}
-	return withPresentElements(t, address, s, rs), true, ds
+	return rs, true, ds
 }
 
 // ResumedRounds is LoopRounds for a loop that an earlier process has begun with these keys; nil if none has. If the
@@ -105,7 +111,7 @@ func newRound(t *engine.Task, address string, s *engine.Scope, key string, elem 
 		if t.OnEach != nil {
 			s.Target = elem
 		} else {
-			s.ChosenEach = cty.NilVal
+			s.Chosen.Each, s.Named.Each = cty.NilVal, cty.NilVal
 			s.Each = cty.ObjectVal(map[string]cty.Value{"key": cty.StringVal(key), "value": elem})
 		}
 	})
@@ -141,7 +147,7 @@ func elementName(elem cty.Value) cty.Value {
 // known is false in a plan where that is known only during the run.
 func TargetHost(t *engine.Task, s *engine.Scope) (host string, in *engine.Scope, known bool, ds engine.Diagnostics) {
 	if t.On != nil {
-		v, ds := t.On.Eval(Choosing(s))
+		v, ds := choosingTask(t).On.Eval(Choosing(s))
 		if ds.HasErrors() {
 			return "", s, false, ds
 		}

@@ -62,6 +62,8 @@ type Failure struct {
 	WayBack string        // "done" or "unfinished" if the run has turned back; GoOn then closes it, or finishes the way back
 	IsDown  bool          // no quorum answered when the run stopped
 	Earlier []string      // addresses of the tasks with which earlier processes have changed something, the oldest first
+
+	NotRetried []string // those of Owing that no resume or abort comes to
 }
 
 // IsFailedCheck reports whether ev is the end of an assertion whose condition does not hold.

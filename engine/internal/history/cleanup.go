@@ -1,8 +1,11 @@
 package history
 
 import (
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
@@ -11,7 +14,8 @@ import (
 )
 
 // This file has the fate of the rescue and always tasks. A round that has failed stays due, also when its phase begins
-// again and forgets its tasks. It ceases to be due when it is done, or when an abort gives it up and names it.
+// again and forgets its tasks. It ceases to be due when it is done for the same subject, or when an abort gives it up
+// and names it.
 
 // Fate is what has last become of a cleanup task.
 type Fate string
@@ -37,6 +41,7 @@ type CleanupLine struct {
 // cleanup is the record of one round, or of a task whose rounds are not known.
 type cleanup struct {
 	address, task string
+	subject       subject
 	fate          Fate
 	why           string
 	process       int  // that has recorded the fate; zero if it follows from a failed attempt
@@ -44,38 +49,55 @@ type cleanup struct {
 	attemptsAgo   int  // how often its phase has begun again since
 }
 
-func (f *State) findCleanup(address string) *cleanup {
-	i := slices.IndexFunc(f.cleanups, func(c cleanup) bool { return c.address == address })
-	if i < 0 {
-		return nil
+// subject is what a cleanup round works on. A later attempt of its phase may choose another.
+type subject struct {
+	isKnown bool // the round has sent a change
+	host    string
+	texts   string // its arguments, apart from permissions and limits
+}
+
+func (f *State) noteSubject(l IntentLine) {
+	s := subject{isKnown: true, host: l.Host}
+	if args, err := l.Args.Decode(); err == nil && l.Place != engine.InPhase { // without them, the host tells subjects apart
+		attrs := evaluate.Attributes(args)
+		maps.DeleteFunc(attrs, func(_ string, v cty.Value) bool { return !evaluate.IsText(v.Type()) })
+		s.texts = cty.ObjectVal(attrs).GoString()
 	}
-	return &f.cleanups[i]
+	f.subjects[l.Task] = s
 }
 
-func (f *State) deleteCleanup(address string) {
-	f.cleanups = slices.DeleteFunc(f.cleanups, func(c cleanup) bool { return c.address == address })
-}
-
+// setCleanup replaces the record of a round, unless that is still due for another subject.
 func (f *State) setCleanup(c cleanup) {
-	f.deleteCleanup(c.address)
+	c.subject = f.subjects[c.address]
+	f.cleanups = slices.DeleteFunc(f.cleanups, func(old cleanup) bool {
+		isForOther := old.isDue && old.attemptsAgo > 0 && old.subject.isKnown && old.subject != c.subject
+		return old.address == c.address && !isForOther
+	})
 	f.cleanups = append(f.cleanups, c)
 }
 
 func (f *State) addCleanup(l CleanupLine) {
-	addresses := l.Rounds
-	if l.Fate == CleanupSkipped {
-		addresses = f.listCleanups(addressOfRound, func(c cleanup) bool { return c.task == l.Task && c.isDue })
+	if l.Fate == CleanupSkipped && f.skipDueCleanups(l) {
+		return
 	}
+	addresses := l.Rounds
 	if len(addresses) == 0 {
 		addresses = []string{l.Task}
 	}
 	for _, address := range addresses {
-		c := cleanup{address: address, task: l.Task, fate: l.Fate, why: l.Why, process: f.ProcessCount, isDue: l.Fate == CleanupFailed}
-		if before := f.findCleanup(address); before != nil && l.Fate == CleanupSkipped { // the abort may yet fail
-			c.isDue, c.attemptsAgo = before.isDue, before.attemptsAgo
-		}
-		f.setCleanup(c)
+		f.setCleanup(cleanup{address: address, task: l.Task, fate: l.Fate, why: l.Why, process: f.ProcessCount, isDue: l.Fate == CleanupFailed})
 	}
+}
+
+// skipDueCleanups reports whether the skipped task has rounds that are due. They stay due, since the abort may yet fail.
+func (f *State) skipDueCleanups(l CleanupLine) (hasAny bool) {
+	for i := range f.cleanups {
+		if c := &f.cleanups[i]; c.task == l.Task && c.isDue {
+			c.fate, c.why, c.process = l.Fate, l.Why, f.ProcessCount
+			hasAny = true
+		}
+	}
+	return hasAny
 }
 
 // noteFailedAlways makes an always task due whose attempt has failed. Earlier releases have recorded no CleanupLine.
@@ -94,18 +116,30 @@ func (f *State) noteCleanupDone(l DoneLine) {
 	task := taskOfRound(l.Task)
 	f.cleanups = slices.DeleteFunc(f.cleanups, func(c cleanup) bool {
 		isSame := c.address == l.Task || c.address == task
-		return isSame && c.isDue && (l.HasResults() || c.attemptsAgo == 0)
+		return isSame && c.isDue && (c.attemptsAgo == 0 || f.hasCleanedUp(l, c.subject))
 	})
 	if l.Changed && l.How != outcome.Ignored && f.isRescuingBeside(l.Task) {
 		f.setCleanup(cleanup{address: l.Task, task: task, fate: cleanupDone, process: f.ProcessCount})
 	}
 }
 
+// hasCleanedUp reports whether a round has worked on the subject. If it has found nothing to do, only its host is known.
+func (f *State) hasCleanedUp(l DoneLine, s subject) bool {
+	_, hasSent := f.Open[l.Task]
+	switch {
+	case !l.HasResults():
+		return false
+	case !s.isKnown:
+		return true
+	case hasSent:
+		return f.subjects[l.Task] == s
+	}
+	return l.Host == s.host
+}
+
 // noteCleanupLoop ends the record of a task whose list could not be evaluated at first. Its rounds get their own.
 func (f *State) noteCleanupLoop(l LoopLine) {
-	if c := f.findCleanup(l.Task); c != nil && c.attemptsAgo == 0 {
-		f.deleteCleanup(l.Task)
-	}
+	f.cleanups = slices.DeleteFunc(f.cleanups, func(c cleanup) bool { return c.address == l.Task && c.attemptsAgo == 0 })
 }
 
 // ageCleanups counts a new attempt of these tasks, or with -1 its withdrawal.
@@ -179,4 +213,21 @@ func (f *State) ListUnreachedDue() []string {
 // because they would undo what the later attempt has done.
 func (f *State) ListOvertakenDue() []string {
 	return f.listCleanups(addressOfRound, func(c cleanup) bool { return c.isDue && c.attemptsAgo > 0 })
+}
+
+// ListAbandonedDue returns the tasks that are due, and that neither a resume nor an abort will retry: they are overtaken,
+// or the phase that has called their playbook was rescued.
+func (f *State) ListAbandonedDue() []string {
+	return f.listCleanups(addressOfTask, func(c cleanup) bool { return c.isDue && (c.attemptsAgo > 0 || f.HasLeftCall(c.task)) })
+}
+
+// HasLeftCall reports whether the task is in a called playbook, and the phase of that call has since been rescued.
+func (f *State) HasLeftCall(task string) bool {
+	call := evaluate.CallPath(task)
+	for key := range f.Phases {
+		if evaluate.CallPath(key) == call {
+			return false
+		}
+	}
+	return call != ""
 }

@@ -69,6 +69,8 @@ type IncarnationLine struct {
 	PID       int       `json:"pid"`
 	User      string    `json:"user"`
 	At        time.Time `json:"at"`
+	// RecordsReadings says that the process writes a ReadingLine for each reading that it repeats. Earlier releases do not.
+	RecordsReadings bool `json:"records_readings,omitempty"`
 }
 
 // PhaseLine is the state of a phase. "failed" is written after its rescue and always

@@ -72,9 +72,24 @@ func (f *State) FindFirstChange(task string) (first int) {
 	return first
 }
 
+// FindFirstResult returns the line of the first result that a read has now; zero if it has none.
+func (f *State) FindFirstResult(task string) (first int) {
+	for address, all := range f.readings {
+		line := all[len(all)-1].line
+		if f.IsDone(address) && evaluate.BelongsTo(address, []string{task}) && (first == 0 || line < first) {
+			first = line
+		}
+	}
+	return first
+}
+
 // FindReading returns the results that a round of the reading t had at a line; false if they are not known.
 func (f *State) FindReading(t *engine.Task, address string, line int) (cty.Value, bool) {
 	for _, r := range slices.Backward(f.readings[address]) {
+		mayHaveRepeated := func(began int) bool { return r.line < began && began < line }
+		if slices.ContainsFunc(f.unrecordedFrom, mayHaveRepeated) {
+			break
+		}
 		if r.line < line {
 			results, err := DoneLine{Task: address, Status: outcome.OK, Results: r.results}.ResultsFor(t)
 			return results, err == nil

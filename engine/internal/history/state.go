@@ -62,6 +62,8 @@ type State struct {
 
 	cleanups          []cleanup            // in the order of their last fates
 	readings          map[string][]reading // by round, the oldest first
+	unrecordedFrom    []int                // the first lines of the processes that have not recorded their repeated readings
+	subjects          map[string]subject   // of the last change that each round has sent
 	begunAt           map[string]int       // the line at which each change or loop was begun, since its phase began last
 	lines             []json.RawMessage
 	sent              map[string]sending
@@ -78,7 +80,7 @@ func NewState() *State {
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
 		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
 		previous: map[string]failedPhase{}, sent: map[string]sending{}, doneBy: map[string]int{},
-		readings: map[string][]reading{}, begunAt: map[string]int{},
+		readings: map[string][]reading{}, begunAt: map[string]int{}, subjects: map[string]subject{},
 	}
 }
 
@@ -163,6 +165,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 			delete(f.failing, l.Task)
 			f.noteTrace(l)
 			f.noteChoice(l)
+			f.noteSubject(l)
 			f.sent[l.Task] = sending{first: cmp.Or(f.sent[l.Task].first, f.ProcessCount), last: f.ProcessCount}
 			f.Open[l.Task], f.Args[l.Task] = l, l.Args
 			f.notePhase(l.Task, l.Phase)
@@ -178,8 +181,8 @@ func (f *State) AddLine(p json.RawMessage) error {
 			}
 			f.noteBudget(after, l.At)
 			f.noteEdits(l)
-			f.addDone(l)
 			f.noteCleanupDone(l)
+			f.addDone(l)
 			f.noteChoice(l)
 		})
 	case "fail":

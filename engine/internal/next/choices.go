@@ -9,151 +9,170 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // A resume repeats readings, because guards, waits, conditions and permissions must see the present. But a reading also
-// chooses: a playbook drains the leader, moves the leadership, and restarts "the leader". So once a change has begun
-// with a result, everything that chooses by that result gets the same value. evaluate/choices.go says which expressions
-// choose. The changes of a phase that has begun again count as not begun, so a rescued phase chooses anew.
-
-// Choices returns engine.Scope.Chosen for the results in s.
-func (w Walk) Choices(s *engine.Scope) map[string]cty.Value {
-	chosen := map[string]cty.Value{}
-	for _, reading := range w.listRepeatable(s) {
-		kept := w.findKept(reading, s, func(change *engine.Task, result string, _ cty.Value) bool {
-			return evaluate.ChoosesBy(change, reading.Name, result)
-		})
-		if len(kept) > 0 {
-			chosen[reading.Name] = applyKept(reading, s, kept)
-		}
-	}
-	return chosen
-}
-
-// Condition decides whether the when of a round or of a phase, which has these tasks, may be evaluated. A condition on
-// the name of a host or a member may check the present, or choose a host. Nothing tells these two uses apart.
+// chooses: a playbook drains the leader, moves the leadership, and restarts "the leader". So a result is kept:
 //
-//   - Continue: the condition is evaluated with the present results.
-//   - Refuse: a change has begun with another name, with which the condition would have another value.
-func (w Walk) Condition(when engine.Expr, tasks []*engine.Task, s *engine.Scope) Decision {
-	for _, reading := range w.listRepeatable(s) {
-		if !evaluate.ExprRefersTo(when, reading.Name) || !slices.ContainsFunc(tasks, evaluate.TaskMayChange) {
-			continue
-		}
-		kept := w.findKept(reading, s, func(change *engine.Task, result string, before cty.Value) bool {
-			results := []string{result}
-			return w.namesMember(before) && evaluate.ExprUses(when, reading.Name, results) && evaluate.TaskUses(change, reading.Name, results)
-		})
-		if len(kept) == 0 {
-			continue
-		}
-		asBefore := s.With(func(c *engine.Scope) {
-			c.Tasks, c.Kept = maps.Clone(s.Tasks), nil
-			c.Tasks[reading.Name] = applyKept(reading, s, kept)
-		})
-		if isFalse(when, asBefore) != isFalse(when, s) {
-			return Decision{Action: Refuse, Reason: fmt.Sprintf(
-				"%s.%s was %q when %s began, and has changed since. This condition depends on it, and may be meant to choose "+
-					"the same host. Nothing was changed. Close this run with %s, and start a new run",
-				w.addressOf(reading), kept[0].result, kept[0].value.AsString(), kept[0].change, advice.Inline("abort", w.State.Head.ID))}
-		}
-	}
-	return Decision{Action: Continue, Reason: "the condition chooses no other host than before"}
+//   - once a change has begun that chooses by it, also through the reads in between;
+//   - once such a read is done and will not be repeated;
+//   - if it names a host or a member, once a change has begun that uses it in any way;
+//   - if it is the name or the ID of the same member as a kept result of the same reading.
+//
+// Everything that chooses by a kept result gets the kept value; evaluate/choices.go says which expressions choose. The
+// changes of a phase that has begun again count as not begun, so a rescued phase chooses anew.
+
+// KeepChoices sets engine.Scope.Chosen and Named for the results in s.
+func (w Walk) KeepChoices(s *engine.Scope) {
+	kept := w.listKept(s, nil)
+	s.Chosen = applyKept(s, kept)
+	s.Named = applyKept(s, lists.Filter(kept, keptResult.namesMember))
 }
 
-func isFalse(when engine.Expr, s *engine.Scope) bool {
-	v, ds := when.Eval(s)
-	if ds.HasErrors() {
-		return false
-	}
-	holds, isKnown := evaluate.Bool(v)
-	return isKnown && !holds
+// keptResult is the value that a result had when the first task began that keeps it.
+type keptResult struct {
+	reading     *engine.Task
+	key, result string // key is that of the reading's round; "" without a loop
+	value       cty.Value
+	by          string // the address of that task
+	member      string // the name of the host or member that the value stands for; "" if it is no name
 }
 
-func (w Walk) namesMember(v cty.Value) bool {
-	if v.Type() != cty.String || v.IsNull() || v.IsMarked() || v.AsString() == "" {
-		return false
-	}
-	_, isHost := evaluate.FindHost(w.Program, v.AsString())
-	return isHost || w.State.ExpectsMember(v.AsString())
-}
+func (k keptResult) namesMember() bool { return k.member != "" }
 
-// listRepeatable returns the readings in s whose results may differ from those that an earlier process had.
-func (w Walk) listRepeatable(s *engine.Scope) []*engine.Task {
+// listKept returns the kept results in s that have another value by now. The tasks in except keep none.
+func (w Walk) listKept(s *engine.Scope, except []*engine.Task) (kept []keptResult) {
 	if !w.State.IsResumed() {
 		return nil
 	}
-	return slices.DeleteFunc(w.listTasks(), func(t *engine.Task) bool {
-		_, hasResults := s.Tasks[t.Name]
-		return !t.Type.Volatile || !hasResults
-	})
-}
-
-func (w Walk) listTasks() (all []*engine.Task) {
-	for _, ph := range w.Program.Phases {
-		all = slices.Concat(all, ph.Tasks, ph.Rescue, ph.Always)
-	}
-	return all
-}
-
-// keptResult is the value that a result had when the first change began that uses it.
-type keptResult struct {
-	key, result string // key is that of the reading's round; "" without a loop
-	value       cty.Value
-	change      string // its address
-}
-
-// findKept returns those results of a reading that have changed since a change began which uses them.
-func (w Walk) findKept(reading *engine.Task, s *engine.Scope, uses func(change *engine.Task, result string, before cty.Value) bool) (kept []keptResult) {
-	changes := w.listBegunChanges(reading)
-	rounds := listRounds(reading, s)
-	for _, key := range slices.Sorted(maps.Keys(rounds)) {
-		address := w.addressOf(reading)
-		if reading.Looping() {
-			address += fmt.Sprintf("[%q]", key)
+	users := w.listUsers(except)
+	for _, reading := range evaluate.ListTasks(w.Program) {
+		if _, hasResults := s.Tasks[reading.Name]; !reading.Type.Volatile || !hasResults {
+			continue
 		}
-		undecided := evaluate.Attributes(rounds[key])
-		for _, change := range changes {
-			before, isKnown := w.State.FindReading(reading, address, change.line)
-			if !isKnown {
+		own := lists.Filter(users, func(u user) bool { return evaluate.TaskRefersTo(u.task, reading.Name) })
+		rounds := listRounds(reading, s)
+		for _, key := range slices.Sorted(maps.Keys(rounds)) {
+			kept = append(kept, w.findKept(reading, key, rounds[key], own)...)
+		}
+	}
+	return kept
+}
+
+// findKept is listKept for one round of a reading, whose present results are now.
+func (w Walk) findKept(reading *engine.Task, key string, now cty.Value, users []user) (kept []keptResult) {
+	address := w.addressOf(reading)
+	if reading.Looping() {
+		address += fmt.Sprintf("[%q]", key)
+	}
+	undecided := evaluate.Attributes(now)
+	for _, u := range users {
+		before, isKnown := w.State.FindReading(reading, address, u.line)
+		if !isKnown {
+			continue
+		}
+		for _, result := range w.listUsed(u.task, reading, before) {
+			present, isUndecided := undecided[result]
+			value := before.GetAttr(result)
+			if !isUndecided || !value.IsWhollyKnown() { // a secret is not recorded
 				continue
 			}
-			for _, r := range reading.Type.Results {
-				now, isUndecided := undecided[r.Name]
-				value := before.GetAttr(r.Name)
-				if !isUndecided || !value.IsWhollyKnown() || !uses(change.task, r.Name, value) { // a secret is not recorded
-					continue
-				}
-				delete(undecided, r.Name)
-				if !value.RawEquals(now) {
-					kept = append(kept, keptResult{key, r.Name, value, w.addressOf(change.task)})
-				}
+			delete(undecided, result)
+			if !value.RawEquals(present) {
+				kept = append(kept, keptResult{reading, key, result, value, w.addressOf(u.task), w.findNamed(before, value)})
 			}
 		}
 	}
 	return kept
 }
 
-type begunChange struct {
+// listUsed returns the results of a reading that a task keeps. They had the values in before.
+func (w Walk) listUsed(t, reading *engine.Task, before cty.Value) (used []string) {
+	var members []string
+	for _, r := range reading.Type.Results {
+		member := w.findNamed(before, before.GetAttr(r.Name))
+		usesName := member != "" && evaluate.TaskUses(t, reading.Name, []string{r.Name})
+		if usesName || evaluate.ChoosesBy(t, reading.Name, r.Name) {
+			used = append(used, r.Name)
+			members = append(members, member)
+		}
+	}
+	for _, r := range reading.Type.Results {
+		member := w.findNamed(before, before.GetAttr(r.Name))
+		if member != "" && slices.Contains(members, member) {
+			used = lists.AppendNew(used, r.Name)
+		}
+	}
+	return used
+}
+
+// findNamed returns the name of the host or member that one of the results stands for; "" if there is none. An ID counts
+// only beside a list of the members, as leader_id does. Alone, it says whose data a host has, which a run may change.
+func (w Walk) findNamed(results, v cty.Value) string {
+	if v.Type() != cty.String || !v.IsKnown() || v.IsNull() || v.IsMarked() || v.AsString() == "" {
+		return ""
+	}
+	for _, m := range listMembers(results) {
+		isNamed := m["name"].RawEquals(v) || m["id"].RawEquals(v)
+		if isNamed && !m["name"].IsNull() {
+			return m["name"].AsString()
+		}
+	}
+	if _, isHost := evaluate.FindHost(w.Program, v.AsString()); isHost || w.State.ExpectsMember(v.AsString()) {
+		return v.AsString()
+	}
+	return ""
+}
+
+// listMembers returns the attributes of each element of the result members, if those have an ID and a name.
+func listMembers(results cty.Value) (members []map[string]cty.Value) {
+	list, isThere := evaluate.Attributes(results)["members"]
+	if !isThere || !list.IsWhollyKnown() || list.IsNull() || list.ContainsMarked() || !list.Type().IsListType() {
+		return nil
+	}
+	element := list.Type().ElementType()
+	if !element.IsObjectType() || !element.HasAttribute("id") || !element.HasAttribute("name") {
+		return nil
+	}
+	return lists.Map(list.AsValueSlice(), evaluate.Attributes)
+}
+
+// user is a task that keeps the results which it uses, as they were at a line of the run journal.
+type user struct {
 	task *engine.Task
 	line int
 }
 
-// listBegunChanges returns the begun changes that refer to a reading, the oldest first.
-func (w Walk) listBegunChanges(reading *engine.Task) (changes []begunChange) {
-	for _, t := range w.listTasks() {
-		if !evaluate.TaskRefersTo(t, reading.Name) || !evaluate.TaskMayChange(t) {
-			continue
-		}
-		if line := w.State.FindFirstChange(w.addressOf(t)); line > 0 {
-			changes = append(changes, begunChange{t, line})
+// listUsers returns the users, the oldest first.
+func (w Walk) listUsers(except []*engine.Task) (users []user) {
+	tasks := lists.Filter(evaluate.ListTasks(w.Program), func(t *engine.Task) bool { return !slices.Contains(except, t) })
+	for _, change := range lists.Filter(tasks, evaluate.TaskMayChange) {
+		begun := w.State.FindFirstChange(w.addressOf(change))
+		users = append(users, user{change, begun})
+		for _, source := range listSources(change, tasks) {
+			line := begun
+			if !source.Type.Volatile {
+				line = w.State.FindFirstResult(w.addressOf(source))
+			}
+			users = lists.AppendNew(users, user{source, line})
 		}
 	}
-	slices.SortFunc(changes, func(a, b begunChange) int { return cmp.Compare(a.line, b.line) })
-	return changes
+	users = slices.DeleteFunc(users, func(u user) bool { return u.line == 0 })
+	slices.SortStableFunc(users, func(a, b user) int { return cmp.Compare(a.line, b.line) })
+	return users
+}
+
+// listSources returns those of the tasks by whose results a change chooses, also indirectly.
+func listSources(change *engine.Task, tasks []*engine.Task) []*engine.Task {
+	found := []*engine.Task{change}
+	for i := 0; i < len(found); i++ {
+		names := evaluate.ListChosenBy(found[i])
+		found = lists.AppendNew(found, lists.Filter(tasks, func(t *engine.Task) bool { return slices.Contains(names, t.Name) })...)
+	}
+	return found[1:]
 }
 
 // listRounds returns the results of the rounds of a reading that have run, by their keys.
@@ -170,19 +189,32 @@ func listRounds(reading *engine.Task, s *engine.Scope) map[string]cty.Value {
 	return rounds
 }
 
-// applyKept returns the results of a reading in s, with the kept values.
-func applyKept(reading *engine.Task, s *engine.Scope, kept []keptResult) cty.Value {
-	rounds := map[string]cty.Value{"": s.Tasks[reading.Name]}
-	if reading.Looping() {
-		rounds = s.Tasks[reading.Name].AsValueMap()
+// applyKept returns the results of the readings in s, with the kept values.
+func applyKept(s *engine.Scope, kept []keptResult) engine.Overlay {
+	if len(kept) == 0 {
+		return engine.Overlay{}
 	}
+	tasks := map[string]cty.Value{}
 	for _, k := range kept {
-		attrs := evaluate.Attributes(rounds[k.key])
+		results, isBegun := tasks[k.reading.Name]
+		if !isBegun {
+			results = s.Tasks[k.reading.Name]
+		}
+		tasks[k.reading.Name] = k.replaceIn(results)
+	}
+	return engine.Overlay{Tasks: tasks}
+}
+
+func (k keptResult) replaceIn(results cty.Value) cty.Value {
+	replace := func(round cty.Value) cty.Value {
+		attrs := evaluate.Attributes(round)
 		attrs[k.result] = k.value
-		rounds[k.key] = cty.ObjectVal(attrs)
+		return cty.ObjectVal(attrs)
 	}
-	if reading.Looping() {
-		return evaluate.LoopResults(reading, slices.Sorted(maps.Keys(rounds)), rounds)
+	if !k.reading.Looping() {
+		return replace(results)
 	}
-	return rounds[""]
+	rounds := results.AsValueMap()
+	rounds[k.key] = replace(rounds[k.key])
+	return evaluate.LoopResults(k.reading, slices.Sorted(maps.Keys(rounds)), rounds)
 }

@@ -9,7 +9,7 @@
 //	Walk.Phase           is it skipped, begun or continued, or does its rescue come first? See also Walk.AfterRescue.
 //	Walk.Task            for each task of the phase: does an abort stop here?
 //	Walk.Round           for each round, also of a cleanup: is it restored, settled or run?
-//	Walk.Choices         which results keep the value with which a change has begun? See also Walk.Condition.
+//	Walk.KeepChoices     which results keep the value with which a change has begun? See also Walk.Conditions.
 //	Walk.AfterTasks      does an abort stop here?
 //	Walk.AfterStop       if the tasks have stopped: do rescue and always run? Walk.JudgeOpenChanges comes first.
 //	Walk.AfterPhase      if the phase has stopped: does the way back follow?

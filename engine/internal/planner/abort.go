@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -13,6 +14,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -102,4 +105,18 @@ func (w *planWalk) foreignMemberReason(e *Entry, t *engine.Task, args cty.Value)
 	}
 	on := prose.OnHost(m.Host)
 	return fmt.Sprintf("%s%s was not added by this run", history.DescribeMember(m), on)
+}
+
+// warnOfAbandonedCleanup names the failed cleanup that an abort will give up.
+func (m *planner) warnOfAbandonedCleanup(p *engine.Program) {
+	isGivenUp := func(task string) bool {
+		isPlanned := slices.ContainsFunc(m.plan.Entries, func(e Entry) bool { return e.Needed && evaluate.BelongsTo(e.Address, []string{task}) })
+		return !isPlanned && !next.IsMoot(m.past, p, task)
+	}
+	if tasks := lists.Filter(m.past.ListAbandonedDue(), isGivenUp); len(tasks) > 0 {
+		m.plan.Notes = append(m.plan.Notes, engine.Diagnostic{
+			Severity: engine.Warning, Code: outcome.CodeEffect, Summary: "Cleanup will be skipped",
+			Detail: "These cleanup tasks have failed, and the abort does not retry them: " + strings.Join(tasks, ", ") + ". Do their work manually where it applies.",
+		})
+	}
 }

@@ -50,7 +50,7 @@ func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, s *engine.Sc
 	case d.Action == next.Close:
 		return errClosed
 	case d.Action == next.Begin && ph.When != nil:
-		if err := w.position().Condition(ph.When, ph.Tasks, s).Err(); err != nil {
+		if err := w.position().PhaseCondition(ph, s).Err(); err != nil {
 			return err
 		}
 		v, ds := ph.When.Eval(s)

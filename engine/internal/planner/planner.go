@@ -103,7 +103,7 @@ func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.Sta
 	if err := start.Err(); err != nil {
 		return nil, err
 	}
-	if err := past.Apply(history.IncarnationLine{T: "incarnation"}); err != nil {
+	if err := past.Apply(history.IncarnationLine{T: "incarnation", RecordsReadings: true}); err != nil {
 		return nil, err
 	}
 	m := newPlanner(p, env)
@@ -160,6 +160,9 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	}
 	if errors.Is(err, errPlanned) && m.isAbort() { // a run can always be closed
 		m.warnInstead(nil, nil)
+	}
+	if m.isAbort() && start.Action != next.OnlyClose {
+		m.warnOfAbandonedCleanup(p)
 	}
 	if err == nil && !m.isAbort() {
 		m.plan.Outputs, err = w.planOutputs(s)
@@ -310,7 +313,7 @@ func (m *planner) assume(line any) {
 
 func (w *planWalk) planOutputs(s *engine.Scope) ([]PlannedOutput, error) {
 	var outs []PlannedOutput
-	s.Chosen = w.position().Choices(s)
+	w.position().KeepChoices(s)
 	for _, o := range w.program.Outputs {
 		v, ds := o.Value.Eval(evaluate.Choosing(s))
 		if err := w.stopOnErrors(ds); err != nil {

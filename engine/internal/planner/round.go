@@ -20,7 +20,7 @@ import (
 func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope, place engine.Place, perhaps bool) (err error) {
 	address := w.prefix + "task." + t.Name
 	defer evaluate.OnPanic(t, address, func(d engine.Diagnostic) { err = w.stopPlan(nil, d) })
-	s.Chosen = w.position().Choices(s)
+	w.position().KeepChoices(s)
 	rs, known, ds := evaluate.ResumedRounds(t, address, s, w.past.Loops[address])
 	if err := w.stopOnErrors(ds); err != nil {
 		return err
@@ -184,11 +184,11 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 	e.Host, e.Perhaps = host, perhaps
 	e.Timeout, e.Parallel = plannedTimeout(t, s), parallelRounds(t, s)
 	_, isLeftOpen := w.past.LeftOpen(r.Address) // a task that was begun is always finished
+	if err := w.position().Conditions(t, r.Address, place, s).Err(); err != nil && !isLeftOpen {
+		return cty.NilVal, w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeDrift, "Changed since the run stopped", evaluate.Sentence(err.Error()), r.Address, t.When))
+	}
 	if t.When != nil && !isLeftOpen {
-		if err := w.position().Condition(t.When, []*engine.Task{t}, s).Err(); err != nil {
-			return cty.NilVal, w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeDrift, "Changed since the run stopped", evaluate.Sentence(err.Error()), r.Address, t.When))
-		}
-		v, ds := t.When.Eval(s)
+		v, ds := evaluate.When(t, place, s)
 		if err := w.stopOnErrors(ds); err != nil {
 			return cty.NilVal, err
 		}
@@ -303,7 +303,7 @@ func (w *planWalk) planAssert(t *engine.Task, e *Entry, s *engine.Scope) (cty.Va
 }
 
 func (w *planWalk) planCall(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) (cty.Value, error) {
-	program, ds := t.Call.Bind(evaluate.CallValues(e.Args), s)
+	program, ds := evaluate.BindCall(t, e.Args, s)
 	if err := w.stopOnErrors(ds); err != nil {
 		return cty.NilVal, err
 	}

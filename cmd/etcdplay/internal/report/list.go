@@ -14,7 +14,11 @@ func List(records []*runs.Record, width int) (table string) {
 	const started = 4 // its column
 	rows := [][]string{{"RUN", "STATE", "PLAYBOOK", "CLUSTER", "STARTED", "TOOK"}}
 	for _, r := range records {
-		rows = append(rows, []string{r.Identity.ID, string(r.State), r.Playbook.Name, r.Cluster, Time(r.Started), render.Span(r.Ended.Sub(r.Started))})
+		took := render.Span(r.Ended.Sub(r.Started))
+		if r.Started.IsZero() { // its run journal cannot be read
+			took = "-"
+		}
+		rows = append(rows, []string{r.Identity.ID, string(r.State), r.Playbook.Name, r.Cluster, TimeOr(r.Started, "-"), took})
 	}
 	for leftOut := range 3 {
 		var lines strings.Builder

@@ -16,6 +16,7 @@ type LeftRun struct {
 	NewMembers    []string // of the cluster that it builds, if that leaves out a host
 	HasHooks      bool
 	HasSiteSteps  bool
+	IsDamaged     bool `json:",omitempty"` // this machine has its run journal, which cannot be believed
 	IsTakenOver   bool // a repair has begun, and may need further steps
 }
 

@@ -180,6 +180,9 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	f.Runs = readRuns(l, f.Hosts, working, o.Recent)
 	g.refreshNotes(ctx, working)
 	addNotes(f, g.notes)
+	if l.StateDir != "" {
+		g.noteDamagedJournals()
+	}
 	g.readLeftovers(ctx, lacksMembers)
 	return nil
 }

@@ -3,6 +3,7 @@ package gather
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -46,6 +47,14 @@ func (g *Reading) refreshNotes(ctx context.Context, working *runs.Holder) {
 func (g *Reading) hasJournal(run string) bool {
 	r, err := runs.OpenRun(g.look.StateDir, run)
 	return err == nil && r.TakenOverBy == nil
+}
+
+// noteDamagedJournals marks the LeftRuns that were started on this machine, and cannot be resumed here.
+func (g *Reading) noteDamagedJournals() {
+	for i, left := range g.Facts.LeftRuns {
+		_, err := runs.OpenRun(g.look.StateDir, left.ID)
+		_, g.Facts.LeftRuns[i].IsDamaged = errors.AsType[*runs.DamagedError](err)
+	}
 }
 
 // addNotes completes the runs of this machine with those that only the hosts know.

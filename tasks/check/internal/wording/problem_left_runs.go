@@ -16,6 +16,10 @@ func (w Writer) leftRunProblem(f *diagnose.Finding) *Text {
 	case diagnose.RunLeft:
 		cause := fmt.Sprintf("Run %s, which %s started on %s at %s UTC, has not finished, and no longer holds the run lock.",
 			nameRun(p.Run), p.Run.User, p.Run.Machine, p.Run.Began.UTC().Format(time.DateTime))
+		if p.Run.IsDamaged {
+			return say(cause+describeUnknowns(p.Run), fmt.Sprintf("Its run journal is damaged, so the run cannot be resumed. If the run has left a fault, `%s` takes the run over. "+
+				"Otherwise, close the run with %s.", w.Command("repair"), advice.Inline("abort", p.Run.ID)))
+		}
 		return say(cause+describeUnknowns(p.Run), fmt.Sprintf("Its run journal is not here, so %s works only where the run was started. "+
 			"If the run has left a fault, `%s` takes the run over. Otherwise, you can run the playbook again from here, with --take-over %s.",
 			advice.Inline("resume", p.Run.ID), w.Command("repair"), p.Run.ID))
