@@ -223,6 +223,19 @@ func TestPlanAndRunDecideAlike(t *testing.T) {
 	}
 }
 
+func TestMissingAnswerCausesNoRollback(t *testing.T) {
+	s := newStory(t)
+	s.site.after = func(string) error { return conn.ErrOutcomeUnknown }
+	ph := s.withWayBack(&engine.Phase{Name: "only", Tasks: []*engine.Task{s.lostCommand()}})
+	s.p = s.program(ph)
+	wayBack := ph.Rescue[0]
+	wayBack.When = lit(cty.False) // so that the command stays open, as after a kill
+	s.play("run", "")
+	wayBack.When, s.env.Ask = nil, nil
+	wantCode(t, s.play("resume", ""), ExitUnknown)
+	want(t, "the resume", strings.Join(s.tried, " "), "")
+}
+
 // newTwiceFailed returns a story whose rescue has a task that is needed only if b was made in that attempt.
 func newTwiceFailed(t *testing.T) *story {
 	s := newStory(t)

@@ -23,7 +23,7 @@ import (
 // The operator decides whether a command runs a second time: if it was interrupted and its effect cannot be seen, and
 // if it has taken effect but the run needs its lost output.
 
-// errPaused is in the error of a run that has stopped while it recovered a result. No change has failed, so neither
+// errPaused is in the error of a run that has stopped at a question, or while it recovered a result. No change has failed, so neither
 // rescue nor a rollback follows.
 var errPaused = errors.New("the run cannot continue yet")
 
@@ -57,7 +57,11 @@ func (x *taskRun) failOpen(ctx context.Context, l history.IntentLine) (v cty.Val
 		return cty.NilVal, false, err
 	}
 	if err != nil {
-		return cty.NilVal, false, fmt.Errorf("%w: its result was not recorded and cannot be checked: %w.%s%s", ErrUnknownEffect, err, need, x.adviseOnAnswers(q))
+		err = fmt.Errorf("%w: its result was not recorded and cannot be checked: %w.%s%s", ErrUnknownEffect, err, need, x.adviseOnAnswers(q))
+		if x.place == engine.InPhase { // a missing answer is no reason for a rollback
+			err = engine.Tag(err, errPaused)
+		}
+		return cty.NilVal, false, err
 	}
 	if !isDone {
 		return cty.NilVal, false, nil

@@ -165,9 +165,12 @@ func templateFile(g *generator) string {
 // movedFile moves a file that was there before the run, or that the playbook has just written.
 func movedFile(g *generator) string {
 	source, name, text := g.name(), g.name(), ""
-	if g.isCalled || g.oneIn(3) {
+	switch isWritten := g.isCalled || g.oneIn(3); {
+	case isWritten && g.repeats: // a second move would rightly refuse to overwrite the first
+		return change(g)
+	case isWritten:
 		text = g.file(source, g.input().expr)
-	} else {
+	default:
 		g.files["work/files/"+source] = "old data\n"
 	}
 	g.offer(false, `"${task.%s.moved} ${task.%[1]s.to}"`, name)

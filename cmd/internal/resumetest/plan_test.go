@@ -18,6 +18,7 @@ type plannedStep struct {
 	Effect   string
 	Plan     *struct {
 		Needed, Skipped, Perhaps, Done, Open bool
+		Summary                              string
 		Later                                bool   `json:"told_during_run"`
 		Doubt                                string `json:"would_fail"`
 	}
@@ -26,7 +27,8 @@ type plannedStep struct {
 func (p plannedStep) isCommand() bool { return p.TaskType == "exec" || p.TaskType == "http" }
 
 func (p plannedStep) isCertain() bool {
-	isUncertain := p.Plan.Perhaps || p.Plan.Open || p.Plan.Later || p.Plan.Doubt != ""
+	mayBeNeedless := strings.Contains(p.Plan.Summary, ", unless ")
+	isUncertain := p.Plan.Perhaps || p.Plan.Open || p.Plan.Later || p.Plan.Doubt != "" || mayBeNeedless
 	return p.Plan.Needed && !p.Plan.Done && !isUncertain
 }
 

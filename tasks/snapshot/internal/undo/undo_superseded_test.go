@@ -66,6 +66,7 @@ func TestSuperseded(t *testing.T) {
 			hosts = append(hosts, h)
 			old.Members = append(old.Members, world.Member{ID: fmt.Sprint(2 + i), Host: host, Endpoint: host, Health: world.Healthy, Revision: 10})
 		}
+		hosts[0].point.Revision = 10
 		for _, change := range c.changes {
 			change(state{&hosts[0], &hosts[1], &hosts[2], &old})
 		}
