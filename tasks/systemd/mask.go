@@ -2,7 +2,9 @@ package systemd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -23,6 +25,15 @@ func MaskedBy(ctx context.Context, r conn.Reader, u conn.Unit) (run string, err 
 		return string(found[1]), nil
 	}
 	return "", err
+}
+
+// hasUnreadMask reports whether a run has written its mask, and was killed before systemd read it. The next boot would.
+func hasUnreadMask(ctx context.Context, r conn.Reader, unit string) (bool, error) {
+	_, err := r.Stat(ctx, etcdunit.MaskPath(unit))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // maskUnit prevents any start of a unit, and stops it.

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
@@ -160,6 +161,7 @@ func TestUnitLaws(t *testing.T) {
 		{"is masked", "held.service", "masked", "masked", true, false, nil},
 		{"unmask", "held.service", "unmasked", "masked", false, false, nil},
 		{"unmask what a person has masked", "held.service", "unmasked", "masked by hand", false, false, nil},
+		{"unmask what systemd has not read", "held.service", "unmasked", "masked without a reload", false, false, nil},
 		{"mask what has its file in /etc", "sleeper.service", "masked", "started", false, false, nil},
 		{"is not masked", "held.service", "unmasked", "stopped", true, false, nil},
 		{"mask what is stopped", "held.service", "masked", "stopped", false, false, nil},
@@ -174,6 +176,8 @@ func TestUnitLaws(t *testing.T) {
 				if err := b.apply(t, systemd.Unit(), map[string]cty.Value{"unit": str(test.unit), "state": str("masked")}); err != nil {
 					t.Fatal(err)
 				}
+			case "masked without a reload":
+				b.write(t, etcdunit.MaskPath(test.unit), "[Unit]\n")
 			case "masked by hand":
 				if err := b.spare.Units().Mask(t.Context(), test.unit, true); err != nil {
 					t.Fatal(err)

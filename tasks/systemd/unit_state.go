@@ -138,7 +138,11 @@ func observeUnit(ctx context.Context, l engine.Look, a unitArgs) (unitState, err
 
 func observeUnitState(ctx context.Context, l engine.Look, a unitArgs) (conn.Unit, unitState, error) {
 	u, err := readUnit(ctx, l.Host, a.Unit)
-	return u, a.stateIn(l.Cluster, u), err
+	s := a.stateIn(l.Cluster, u)
+	if err == nil && a.State == "unmasked" && !s.Masked && s.NeedReload && etcdunit.TraitsOf(a.Unit).IsUnit {
+		s.Masked, err = hasUnreadMask(ctx, l.Host, a.Unit)
+	}
+	return u, s, err
 }
 
 func (a unitArgs) stateIn(c engine.Cluster, u conn.Unit) unitState {
