@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 // The functions May… say whether one change to a cluster is safe, by the rules
@@ -183,6 +184,11 @@ func (c *Cluster) MayUpdate(id string, urls []string) Verdict {
 			q8.Help = "start the voters that are down first"
 		}
 	}
+	if version := c.findLearnerPromoter(); m.Learner && version != "" && !sameURLs(m.PeerURLs, urls) {
+		q8.Holds = false
+		q8.Text = fmt.Sprintf("after an update, etcd %s would list the learner %s as a voter, although it has no vote", version, m.Label())
+		q8.Help = "promote the learner first, or remove it and let its host join again"
+	}
 	q16 := Check{ID: "Q16", Holds: true, Text: "no other member has these peer URLs"}
 	for i := range c.Members {
 		other := &c.Members[i]
@@ -194,6 +200,18 @@ func (c *Cluster) MayUpdate(id string, urls []string) Verdict {
 	}
 	v.Checks = append(v.Checks, q8, q16)
 	return v
+}
+
+// findLearnerPromoter returns a version that a member runs, and that clears the mark of a learner in the member list when
+// its peer URLs change (etcd#21736); "" if no member is known to run one. Each member applies the update itself.
+func (c *Cluster) findLearnerPromoter() string {
+	fixes := map[string]string{"3.4": "3.5.0", "3.5": "3.5.31", "3.6": "3.6.12"}
+	for _, m := range c.Members {
+		if fixed := fixes[releases.Minor(m.Version)]; fixed != "" && releases.IsBefore(m.Version, fixed) {
+			return m.Version
+		}
+	}
+	return ""
 }
 
 // MayPromote is the verdict on promoting a learner to a voter: Q0, Q1, Q2 and Q5.

@@ -441,11 +441,22 @@ func TestWantsAllConnected(t *testing.T) {
 // the member, and to a single voter; never those of another member.
 func TestMayUpdate(t *testing.T) {
 	fresh := []string{"http://127.0.0.99:2380"}
+	withLearner := func(version string) *Cluster {
+		c := clusterOf([]kind{up, up, learnerUp})
+		c.Members[0].Version = version
+		return c
+	}
 	for _, c := range []struct {
 		name string
 		v    Verdict
 		text string // "" means allowed
 	}{
+		{"a learner of 3.4", withLearner("3.4.45").MayUpdate("a2", fresh), "Q8: after an update, etcd 3.4.45 would list the learner"},
+		{"a learner of 3.5", withLearner("3.5.30").MayUpdate("a2", fresh), "Q8: after an update"},
+		{"a learner of a fixed 3.5", withLearner("3.5.31").MayUpdate("a2", fresh), ""},
+		{"a learner of 3.6", withLearner("3.6.11").MayUpdate("a2", fresh), "Q8: after an update"},
+		{"a learner of a fixed 3.6", withLearner("3.6.12").MayUpdate("a2", fresh), ""},
+		{"a learner that stays", withLearner("3.4.45").MayUpdate("a2", urls[2]), ""},
 		{"one alone", clusterOf([]kind{up}).MayUpdate("a0", fresh), ""},
 		{"of three", clusterOf([]kind{up, up, up}).MayUpdate("a0", fresh), ""},
 		{"its own again", clusterOf([]kind{up, up, up}).MayUpdate("a0", urls[0]), ""},

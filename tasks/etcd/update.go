@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
@@ -85,6 +86,10 @@ func guardUpdate(_ string, a updateArgs, s access.Listing, w *world.World) world
 	moved.SetPeerURLs(id, a.PeerURLs) // after a move of all hosts, the inventory has none of the old URLs (Q0)
 	v := moved.MayUpdate(id, a.PeerURLs)
 	v.Checks = slices.DeleteFunc(v.Checks, func(q world.Check) bool { return q.ID == "Q2" || q.ID == "Q8" })
+	if m := w.Cluster.Find(id); m != nil && m.Learner { // some versions would call it a voter, wherever it listens
+		unmoved := w.Cluster.MayUpdate(id, a.PeerURLs)
+		v.Checks = append(v.Checks, lists.Filter(unmoved.Checks, func(q world.Check) bool { return q.ID == "Q8" })...)
+	}
 	return v
 }
 
