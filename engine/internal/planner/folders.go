@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -48,7 +47,7 @@ func (w *planWalk) planFolders(ctx context.Context, t *engine.Task, e *Entry, s 
 	if len(unsafe) == 0 || !isRoot(ctx, host.Reader) {
 		return nil
 	}
-	return w.refuseChange(t, e, unsafe...)
+	return w.refuseFolders(t, e, unsafe)
 }
 
 // listRewrites returns the files that a task may write, which the plan could not observe.
@@ -67,9 +66,9 @@ func (w *planWalk) listRewrites(ctx context.Context, t *engine.Task, e *Entry, s
 	return t.Type.Footprint(ctx, w.env.NewLook(w.program, host.Reader), args, state).Rewrites
 }
 
-// checkFolders returns a failed check for each unsafe folder above these, as it is after the changes
+// checkFolders returns each unsafe folder above these, as it is after the changes
 // that are planned so far.
-func (w *planWalk) checkFolders(ctx context.Context, host planReader, folders []string) (unsafe []world.Check) {
+func (w *planWalk) checkFolders(ctx context.Context, host planReader, folders []string) (unsafe []unsafeFolder) {
 	var seen []string
 	for _, folder := range slices.Compact(folders) {
 		for _, above := range foldersAbove(ctx, host.Reader, folder) {
@@ -79,10 +78,8 @@ func (w *planWalk) checkFolders(ctx context.Context, host planReader, folders []
 				continue
 			}
 			seen = append(seen, above.Path)
-			unsafe = append(unsafe, world.Check{
-				ID:   "safe-folder",
-				Text: fmt.Sprintf("on %s, %s %s, so another user could redirect what root changes in %s", host.Name(), above.Path, why, folder),
-				Help: fmt.Sprintf("run on that host, and on other hosts with the same setup: %s %s", cure, above.Path),
+			unsafe = append(unsafe, unsafeFolder{
+				host: host.Name(), path: above.Path, below: folder, why: why, cure: cure, home: findHome(ctx, host.Reader, info.Owner, above.Path),
 			})
 		}
 	}

@@ -59,6 +59,7 @@ type planner struct {
 	past      *history.State // empty for a new run
 
 	attrs    map[hostFolder]conn.Attr // that the planned changes give to folders
+	unsafe   *folderRefusal           // nil unless a task has an unsafe folder
 	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
 
 	survey   func(context.Context, engine.SilencePolicy) // reads the cluster anew
@@ -153,7 +154,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		m.plan.Notes = append(m.plan.Notes, start.Warning())
 	}
 	if start.Action != next.OnlyHooks && start.Action != next.OnlyClose {
-		err = w.planPhases(ctx, s)
+		err = w.finishFolders(w.planPhases(ctx, s))
 	}
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", outcome.ErrInterrupted, ctx.Err())
