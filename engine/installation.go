@@ -52,12 +52,15 @@ type Installation struct {
 	EnvFile string `json:"env_file,omitempty"` // with the layout "debian"
 
 	DataDir string `json:"data_dir,omitempty"` // a path on the host, also if etcd runs in a container
-	User    string `json:"user,omitempty"`     // the owner of the data directory; root if systemd sets it at each start
+	User    string `json:"user,omitempty"`     // who has to own the data; root if systemd sets the owner at each start
 	Group   string `json:"group,omitempty"`
 	Token   string `json:"token,omitempty"`
 
 	// Member has the settings of the member; no name and no URLs if the host has none.
 	Member MemberSpec `json:"member,omitzero"`
+
+	// Conflicts has a sentence for each of these values on which the settings and the data of the host disagree.
+	Conflicts []string `json:"-"`
 }
 
 // HasMember reports whether the host has the settings of a member.

@@ -13,8 +13,9 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
-// maxDepth is how many playbooks can call, or extend, each other in a row.
-const maxDepth = 5
+// maxDepth is how many playbooks can call, or extend, each other in a row. If the shipped playbooks get a further level,
+// this must grow too, so that the callers of sites still fit.
+const maxDepth = 6
 
 // loadCallees loads the playbooks that tasks call.
 func (s *loader) loadCallees(p *Playbook, decoded *syntax.Playbook, stack []string) engine.Diagnostics {

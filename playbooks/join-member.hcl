@@ -11,7 +11,7 @@ playbook "join-member" {
 
 variable "new" {
   type        = host
-  description = "The host to add as a member. It must be in the inventory and have etcd installed."
+  description = "The host to add as a member. It must be in the inventory."
 }
 
 include "join/options" {}
@@ -30,6 +30,9 @@ phase "survey" {
   on          = var.new
 
   include "join/healthy" {}
+
+  # Refuses if the host cannot run the member. Installs user, binary, unit and certificates on a host that lacks them,
+  # if the inventory allows it.
   include "join-member/checks" {}
 
   # Before the first installation there may be no unit; etcd_configure then brings that of a member. Masked if old

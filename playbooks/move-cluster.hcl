@@ -292,6 +292,7 @@ phase "grow" {
       new                = each.value
       endpoints          = local.endpoints
       like               = local.models
+      prepare_hosts      = false
       set_old_data_aside = var.set_old_data_aside
       health_timeout     = var.health_timeout
       linked_log         = task.host_settings[each.value.name].log_linked ? task.host_settings[each.value.name].wal_dir : ""

@@ -404,6 +404,7 @@ phase "grow" {
       new             = each.value
       endpoints       = local.endpoints
       token           = local.token
+      prepare_hosts   = false
       health_timeout  = var.form_timeout
       quarantine_port = var.quarantine ? var.quarantine_port : null
       linked_log      = task.settings[each.value.name].log_linked ? task.settings[each.value.name].wal_dir : ""

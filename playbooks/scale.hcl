@@ -75,6 +75,7 @@ phase "grow" {
     source   = "join-member.hcl"
     with = {
       new                = each.value
+      prepare_hosts      = false
       as_learner         = var.as_learner
       set_old_data_aside = var.set_old_data_aside
       health_timeout     = var.health_timeout

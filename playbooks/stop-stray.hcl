@@ -5,7 +5,7 @@ playbook "stop-stray" {
 }
 
 headline {
-  text          = "stop etcd permanently on ${join(", ", var.hosts[*].name)}, outside of the cluster"
+  text          = "stop etcd permanently on ${join(", ", var.hosts[*].name)}, outside of the cluster${length(local.in_use) == 0 ? "" : ", where another cluster serves keys"}"
   way_back      = "its data is set aside, not deleted"
   nothing_to_do = "etcd is masked on these hosts, and has no data there"
 }
@@ -29,6 +29,13 @@ locals {
     for name, s in task.found : name
     if !s.quorum && (contains(cluster.members[*].name, name) || !s.answers && !s.foreign)
   ]
+
+  in_use   = [for name, s in task.stray : name if s.in_use && !s.replaced]
+  clusters = sort(distinct([for name in local.in_use : task.found[name].cluster_id]))
+  contents = distinct([
+    for name in local.in_use :
+    "Cluster ${task.found[name].cluster_id} serves ${task.stray[name].contents}${length(task.stray[name].members) == 0 ? "" : ", with the members ${join(", ", task.stray[name].members)}"}."
+  ])
 }
 
 phase "survey" {
@@ -51,6 +58,17 @@ phase "survey" {
 
   include "data-parent" {}
   task "etcd_settings" "settings" { moves_log = true }
+  task "etcd_stray" "stray" {}
+}
+
+phase "ask" {
+  description = "Ask before a cluster is stopped that clients may be using."
+  when        = length(local.in_use) > 0
+
+  task "confirm" "sure" {
+    message = "${join(" ", local.contents)} Its clients lose access to this data on ${join(", ", local.in_use)}. If the inventory has the wrong cluster, stop here, and correct its id."
+    typed   = "stop cluster ${join(",", local.clusters)}"
+  }
 }
 
 phase "keep" {

@@ -111,6 +111,11 @@ func compareValues(t *testing.T, now, then map[string]engine.Expr, s *engine.Sco
 		}
 		want, foundThen := e.Eval(s) // an argument of a skipped task may have no value
 		got, found := now[name].Eval(s)
+		if name == "join with" && !found.HasErrors() { // join-member did not prepare hosts then
+			values := got.AsValueMap()
+			delete(values, "prepare_hosts")
+			got = cty.ObjectVal(values)
+		}
 		if found.HasErrors() != foundThen.HasErrors() || !withoutWording(got).RawEquals(withoutWording(want)) {
 			t.Errorf("%s: got %#v, %v; want %#v", name, got, found, want)
 		}

@@ -125,8 +125,8 @@ func Advice(release, flag string) string {
 	}
 	known := lists.Filter(tabled, func(r string) bool { return Has(r, flag) })
 	switch {
-	case len(known) == 0 && closest(flag) != "":
-		return "Did you mean --" + closest(flag) + "?"
+	case len(known) == 0 && Closest(flag) != "":
+		return "Did you mean --" + Closest(flag) + "?"
 	case len(known) == 0:
 		return "No etcd version since " + tabled[0] + " has it; remove it."
 	case known[0] > release:
@@ -135,9 +135,9 @@ func Advice(release, flag string) string {
 	return known[len(known)-1] + " was the last version that had it; remove it."
 }
 
-// closest returns the flag of any release that this one most likely stands for; "" if none is
+// Closest returns the flag of any release that this one most likely stands for; "" if none is
 // similar.
-func closest(flag string) string {
+func Closest(flag string) string {
 	best, distance := "", 2+len(flag)/8
 	for _, name := range All() {
 		if d := levenshtein.Distance(flag, name, nil); d < distance {

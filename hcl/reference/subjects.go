@@ -21,7 +21,7 @@ var subjects = []struct{ title, names string }{
 	{"Snapshots", "etcd_snapshot_save etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_member"},
 	{"Steps of backups", "etcd_backup_begin etcd_backup_store etcd_backup_prune etcd_backup_done etcd_backup_remove etcd_backup_recorded etcd_backup_fetch etcd_sources"},
 	{"Steps of restores", "etcd_remains etcd_data_dir etcd_survivor etcd_salvage etcd_snapshot_restore etcd_data_swap etcd_restore_point etcd_restore_check etcd_old_cluster_check etcd_restore_undo"},
-	{"Preparing hosts", "etcd_needs etcd_install"},
+	{"Preparing hosts", "etcd_needs etcd_install etcd_stray"},
 	{"Steps of upgrades", "etcd_installed etcd_upgrade_check etcd_program_send etcd_program etcd_program_undo etcd_program_done etcd_downgrade"},
 	{"Steps of configure", "etcd_configure_undo etcd_configure_done"},
 	{"Steps of defrag", "etcd_defragment_check etcd_defragment_file etcd_defragment_done"},

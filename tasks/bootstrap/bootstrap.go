@@ -17,7 +17,7 @@ import (
 
 // Types lists the task types of this package.
 func Types() []*engine.Type {
-	return []*engine.Type{attemptType(), discoveryType(), hostType(), packageType(), peerPortsType(), peersType(), srvType()}
+	return []*engine.Type{attemptType(), discoveryType(), hostType(), packageType(), peerPortsType(), peersType(), srvType(), strayType()}
 }
 
 // connectTimeout is for one attempt to connect, and for one short request.

@@ -2,16 +2,8 @@ package bootstrap
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
-	"github.com/etcdplay/etcdplay/tasks/internal/v2data"
 )
 
 func packageType() *engine.Type {
@@ -33,51 +25,14 @@ type packageResults struct {
 	Endpoint string `play:"endpoint" doc:"The client URL at which it answers on its own host."`
 }
 
-func observePackage(ctx context.Context, l engine.Look, _ struct{}) (r packageResults, err error) {
-	h, err := inspect.Read(ctx, l.Host, l.Cluster)
-	if err != nil || h.Unit.ActiveState != "active" {
-		return r, err
+func observePackage(ctx context.Context, l engine.Look, _ struct{}) (packageResults, error) {
+	own, err := askOwnEtcd(ctx, l)
+	if own.Instance == nil || len(own.Members) != 1 {
+		return packageResults{}, err
 	}
-	start := h.Now
-	if h.Process == nil {
-		start = h.Next
-	}
-	endpoints := listOwnEndpoints(start)
-	if len(endpoints) == 0 {
-		return r, nil
-	}
-	l.Dial, l.Kept = l.Host.Dial, nil // a connection that was kept for localhost may lead to another host
-	all := etcd.ListInstances(ctx, l, endpoints)
-	if len(all) != 1 || len(all[0].Members) != 1 {
-		return r, ctx.Err()
-	}
-	found := all[0]
-	v2, err := v2data.Read(ctx, l.Host, inspect.FindDirs(start, l.Cluster.DataDir))
-	r = packageResults{
-		Alone: true, Packaged: found.HasDefaultIdentity(), Used: !found.IsUnused || v2.Keys > 0, Endpoint: found.Endpoints[0],
-		Contents: fmt.Sprintf("%s at revision %d", prose.Count(int(found.Keys), "key"), found.Revision),
-	}
-	if found.Keys < 0 {
-		r.Contents = "keys that cannot be counted"
-	}
-	if v2.Keys > 0 {
-		r.Contents += ", and " + prose.Count(v2.Keys, "v2 key") + ", which no snapshot has"
-	}
-	return r, err
-}
-
-// listOwnEndpoints returns the URLs at which a host reaches the etcd with these settings. An advertised URL may lead to
-// another host, so it is used only if the certificate needs its name.
-func listOwnEndpoints(start etcdunit.Start) (all []string) {
-	for text := range strings.SplitSeq(start.Effective("listen-client-urls"), ",") {
-		scheme, _, _ := strings.Cut(text, "://")
-		address, err := dialAddr(text)
-		if err == nil && strings.HasPrefix(scheme, "http") {
-			all = lists.AppendNew(all, scheme+"://"+address)
-		}
-	}
-	_, advertised := start.AdvertisedURLs()
-	return lists.AppendNew(all, lists.Filter(advertised, func(u string) bool { return strings.HasPrefix(u, "https:") })...)
+	return packageResults{
+		Alone: true, Packaged: own.HasDefaultIdentity(), Used: !own.IsUnused || own.v2Keys > 0, Endpoint: own.Endpoints[0], Contents: own.describeContents(),
+	}, err
 }
 
 func planPackage(p engine.Planning, _ struct{}, r packageResults) (engine.Planned, packageResults) {

@@ -123,6 +123,7 @@ var codes = []Code{
 	{"not-in-inventory", "A member belongs to no host that the inventory lists as a member, so playbooks do not manage it.", ""},
 	{"not-a-member", "The inventory lists a host as a member, but the cluster has no member there, as after a manual removal. Playbooks may expect a member there.", ""},
 	{"settings-differ", "A member does not have the value that settings in the inventory states. Either the inventory is out of date, or configure has not applied it yet.", ""},
+	{"setting-ignored", "A setting is written on a host, but has no effect, such as a flag beside --config-file, a misspelled variable, or a line that a later file overrides. It is a warning if the cluster has a fault.", ""},
 	{"data-not-compared", "The data of a voter could not be compared with that of the others.", ""},
 	{"figures-unread", "The metrics of a member could not be read, or it wrote nothing while it was measured, so its disk could not be checked.", ""},
 	{"host-unread", "A host of the inventory could not be read, or only in part, for example because its host key has changed. Faults of its disk, its certificates and its next start may be missed.", ""},

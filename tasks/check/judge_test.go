@@ -422,7 +422,7 @@ func TestJudge(t *testing.T) {
 		},
 		"mixed releases": {
 			change: func(f *fixture) { f.Cluster.Members[0].Version = "3.6.18" },
-			want:   "warning versions-differ cluster", command: "etcdplay run upgrade --var to=3.7.5",
+			want:   "warning versions-differ cluster\nnote version-loses-data a", command: "etcdplay run upgrade --var to=3.7.5",
 		},
 		"an old release": {
 			members: 1, change: func(f *fixture) { f.Cluster.Members[0].Version = "3.5.1" },
@@ -674,7 +674,7 @@ func (f *fixture) addClocks(d time.Duration) {
 // TestVersions has the worst known fault of releases.
 func TestVersions(t *testing.T) {
 	for release, want := range map[string]string{
-		"3.7.5": "", "3.6.18": "", "3.5.37": "", "3.8.0-alpha.0": "",
+		"3.7.5": "", "3.6.18": "note version-loses-data|No patch release fixes that", "3.5.37": "note version-loses-data|No patch release fixes that", "3.8.0-alpha.0": "",
 		"3.7.1":   "note version-loses-data|Upgrade to 3.7.5",
 		"3.6.14":  "note version-loses-data|Upgrade to 3.6.18",
 		"3.5.33":  "note version-loses-data|Upgrade to 3.5.37",

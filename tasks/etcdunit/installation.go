@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -287,6 +286,10 @@ func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.I
 		found.DataDir = now.Value
 	} else if dir.Name != "" || found.HasMember() {
 		found.DataDir = dir.Value
+		if h.Process != nil && now.Value != "" && now.Value != dir.Value {
+			found.Conflicts = append(found.Conflicts, fmt.Sprintf("The settings name the data directory %s, but the etcd that runs uses %s. "+
+				"The inventory has the directory of the settings, because the next start uses it. If you correct the settings, correct data_dir too.", dir.Value, now.Value))
+		}
 	}
 	if found.Unit != "" && len(h.Next.Argv) > 0 {
 		found.Layout, found.Dropin, found.EnvFile = h.Next.layout(h.Loaded, found.HasMember())
@@ -296,32 +299,8 @@ func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.I
 	if found.Unit != "" && !found.HasMember() && !isConfigured {
 		found.Member = engine.MemberSpec{} // Container Linux's unit has a name for every host
 	}
-	if h.Next.unit.HasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns
-		found.User, found.Group = "root", "root"
-		return found, nil
-	}
-	err := addOwner(ctx, r, &found)
-	if p := h.Process; p != nil && p.Unit == found.Unit && p.Unit != "" && !slices.Contains([]string{"", "root", found.User}, p.User) {
-		found.User, found.Group = p.User, p.Group // a new data directory is open only to its owner
-	}
-	h.addContainerOwner(ctx, r, &found)
+	err := h.addOwner(ctx, r, &found)
 	return found, err
-}
-
-// addOwner sets the owner of the data directory, or of the one that it is a symbolic link to.
-func addOwner(ctx context.Context, r conn.Reader, found *engine.Installation) error {
-	if found.DataDir == "" {
-		return nil
-	}
-	dir, err := conn.Follow(ctx, r, found.DataDir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, conn.ErrForeignLink):
-		return nil // the owner is taken from another host
-	case err != nil:
-		return fmt.Errorf("%s: %w", found.DataDir, err)
-	}
-	found.User, found.Group = dir.Owner, dir.Group
-	return nil
 }
 
 // AdvertisedURLs returns the URLs that the member advertises; nil for those that are not set or cannot be determined.
@@ -385,20 +364,4 @@ func (s Start) memberFile() string {
 		}
 	}
 	return ""
-}
-
-// addContainerOwner makes the user of a container the owner of its data, unless that is root, or owns the data already.
-// The process is asked first, since it has the host's number also for a user that only the image or the engine knows.
-func (h Host) addContainerOwner(ctx context.Context, r conn.Reader, found *engine.Installation) {
-	user, group := h.Next.containerOwner()
-	if p := h.Process; p != nil && p.Contained && p.User != "" {
-		user, group = p.User, p.Group
-	}
-	if user == "" || user == "root" || user == found.User || user == findUID(ctx, r, found.User) {
-		return
-	}
-	found.User, found.Group = user, group
-	if group == "" {
-		found.Group = "root" // as the engines choose
-	}
 }

@@ -117,7 +117,9 @@ func TestFindInstallation(t *testing.T) {
 			m: machine{etcd: "kv.service", owners: map[string]string{"/d": "root"}, units: map[string]conn.Unit{
 				"kv.service": with(service("kv.service", "/opt/kv"), func(u *conn.Unit) { u.ActiveState, u.MainPID = "active", 7 }),
 			}},
-			want: engine.Installation{Unit: "kv.service", Running: true, Layout: "other", DataDir: "/d", User: "kv", Group: "kv", Member: peer},
+			want: engine.Installation{Unit: "kv.service", Running: true, Layout: "other", DataDir: "/d", User: "kv", Group: "kv", Member: peer, Conflicts: []string{
+				"etcd runs as the user kv, but /d belongs to root. The inventory has the user kv, because etcd must be able to write its data.",
+			}},
 		},
 		"k3s with another datastore": {
 			m:    machine{host: host{files: files{k3s + "/name": "n"}}, owners: map[string]string{"/var": "root", "/var/lib": "root", k3s: "root"}, units: map[string]conn.Unit{"etcd.service": instance}},

@@ -114,7 +114,12 @@ func IsSameUser(ctx context.Context, r conn.Reader, a, b string) bool {
 
 // findUID returns the number of a user of the host; "" if it cannot be determined.
 func findUID(ctx context.Context, r conn.Reader, name string) string {
-	result, err := r.Query(ctx, conn.Command{Argv: []string{"id", "-u", name}, Brief: true})
+	return askID(ctx, r, "-u", name)
+}
+
+// askID returns what the command id prints with this option for a user of the host; "" if it fails.
+func askID(ctx context.Context, r conn.Reader, option, name string) string {
+	result, err := r.Query(ctx, conn.Command{Argv: []string{"id", option, name}, Brief: true})
 	if err != nil || result.ExitCode != 0 {
 		return ""
 	}

@@ -102,8 +102,11 @@ func (s state) choosePackage(host, version string) state {
 	other := "set source to a release archive of etcd, such as " + official
 	if s.Owner.Wanted == "" {
 		refresh := map[string]string{"apt": "run apt-get update there if the version is new, or ", "dnf": ""}[s.Owner.Tool]
-		return s.refuse(refresh+other, "%s on %s belongs to the package %s, which is not available in version %s, but only in %s",
-			s.Program, host, s.Owner.Name, version, strings.Join(releases, ", "))
+		available := ", but only in " + strings.Join(releases, ", ")
+		if len(lists.Without(releases, "")) == 0 {
+			available = ", or in any other: the host has no package list with it"
+		}
+		return s.refuse(refresh+other, "%s on %s belongs to the package %s, which is not available in version %s%s", s.Program, host, s.Owner.Name, version, available)
 	}
 	if !s.Owner.quiet {
 		return s.refuse(other, "the package %s could restart etcd on %s: systemctl there does not know SYSTEMD_OFFLINE", s.Owner.Name, host)

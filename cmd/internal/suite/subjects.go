@@ -94,6 +94,8 @@ var groups = []group{
 	{subject: "speed", pkg: "labtest", tests: "TestSlow|TestNotSlow", weight: all, tools: labTools},
 	{subject: "bare-hosts", pkg: "labtest", tests: "TestLabBare", limit: time.Hour, tools: labTools},
 	{subject: "progress", pkg: "labtest", tests: "TestProgress", tools: labTools},
+	{subject: "late-inventory", pkg: "labtest", tests: "TestLabDrawnLateInventory", search: 1, tools: labTools},
+	{subject: "late-inventory", pkg: "labtest", tests: "TestLabLateInventory", tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", list: variants(3), tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause|PeerFaults|LostAddress)", tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLabMixedHosts", tools: []string{"etcd", "lab/trixie"}},

@@ -1,4 +1,4 @@
-# For a playbook that shares checks with those that prepare hosts, and prepares none itself.
+# For a playbook that shares checks with those that prepare hosts, and has no host left to prepare.
 locals {
   lacking_etcd         = []
   lacking_certificates = []

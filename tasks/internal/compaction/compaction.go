@@ -78,7 +78,7 @@ func (s Settings) Describe() string {
 	off := s.listOff()
 	switch len(off) {
 	case 0:
-		return "The settings of the members were not seen, so it is not known whether auto-compaction is on."
+		return "The settings of the members were not seen in their running processes, so it is not known whether auto-compaction is on."
 	case len(s):
 		return "etcd runs without auto-compaction."
 	}

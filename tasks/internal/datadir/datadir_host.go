@@ -136,6 +136,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 			h = more
 		}
 	}
+	h.IsBlank = h.DatabaseUnused && h.Snap == 0 && isEmptyOrAbsent(walDir)
 	switch {
 	case h.Whole && h.Applied < h.Snap:
 		// At its start, etcd takes the database that the leader has sent with the snapshot.
@@ -418,4 +419,9 @@ func (h *Observation) readBuckets(tx *bbolt.Tx) error {
 		}
 	}
 	return nil
+}
+
+func isEmptyOrAbsent(dir string) bool {
+	files, err := os.ReadDir(dir)
+	return (err == nil && len(files) == 0) || errors.Is(err, fs.ErrNotExist)
 }

@@ -66,6 +66,8 @@ type Observation struct {
 	Missing etcddb.Missing `json:"missing,omitzero"`
 	// DatabaseUnused is set if etcd has created the database, and has exited before it stored anything.
 	DatabaseUnused bool `json:"database_unused,omitempty"`
+	// IsBlank is set if there is neither a WAL nor a raft snapshot beside such a database, as after a failed first start.
+	IsBlank bool `json:"blank,omitempty"`
 
 	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
 }

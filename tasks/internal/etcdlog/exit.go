@@ -12,7 +12,7 @@ import (
 const (
 	// SearchedLines is how many entries FindExit needs: after a panic, Go prints the stacks of all goroutines.
 	SearchedLines = 500
-	// maxCauseBytes is the length to which the text of an Exit is cut.
+	// maxCauseBytes is how much of its text an Exit keeps.
 	maxCauseBytes = 300
 	// maxCauseAge is how much older than the last line a cause may be. An older one belongs to another exit.
 	maxCauseAge = 2 * time.Minute
@@ -59,8 +59,15 @@ func FindExit(entries []conn.JournalEntry) Exit {
 	if cause == nil {
 		return Exit{}
 	}
-	text := cause.Text()
-	return Exit{Text: strings.ToValidUTF8(text[:min(len(text), maxCauseBytes)], ""), Time: cause.Time, Begun: begun}
+	return Exit{Text: shorten(cause.Text()), Time: cause.Time, Begun: begun}
+}
+
+// shorten leaves out the middle of a long error, because etcd puts the reason at the end.
+func shorten(text string) string {
+	if len(text) > maxCauseBytes {
+		text = text[:maxCauseBytes/2] + " … " + text[len(text)-maxCauseBytes/2:]
+	}
+	return strings.ToValidUTF8(text, "")
 }
 
 // minUptime is how long etcd has to serve to show that its settings work. It says that it is ready before it uses some

@@ -131,6 +131,7 @@ func printInventory(ui *console.Console, endpoints []string, unit string, client
 	if err != nil {
 		return err
 	}
+	noteConflicts(ui, d)
 	var t *checkTarget
 	if !skip {
 		if t, err = targetOfDraft(in.Ctx, ui, pool, d); err != nil { // while its paths are absolute
@@ -218,10 +219,10 @@ func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Addres
 		return nil, err
 	}
 	if etcd.CredentialsRefused(found.NotListed) {
-		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" The inventory needs these credentials: see --etcd-user, --cacert, --cert and --key.")
+		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" "+"If the member needs other credentials, see --etcd-user, --cacert, --cert and --key.")
 	}
 	if found.NotListed != nil {
-		ui.Notice("members", "", "No member has answered. The member list was read from the data on "+at.Host+", which may be outdated.")
+		ui.Notice("members", "", "No member has answered. The member list was read from the data on "+found.ListedOn+", which may be outdated.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.Unread)) {
 		noteUnread(ui, name, found.Unread[name])

@@ -29,8 +29,11 @@ func listLoginWords(d inventory.Draft) []string {
 	return loginFlags{identities: d.Identities, sudoPasswordEnv: d.SudoPasswordEnv, transport: d.Transport}.words()
 }
 
-// noteOthers says which etcd was chosen, if the first host has several clusters.
+// noteOthers says which etcd was chosen, if the first host has several clusters, or its settings and its data disagree.
 func noteOthers(ui *console.Console, found *discovery.Cluster) {
+	if found.Choice != "" {
+		ui.Notice("other-cluster", "", found.Choice)
+	}
 	if text := found.DescribeOthers(listLoginWords(found.Draft)); text != "" {
 		ui.Notice("other-etcd", "", text)
 	}

@@ -37,6 +37,9 @@ Each step is an ordinary run. A step that loses data needs a typed confirmation,
 fixed another fault. After a restore, the new cluster ID is written into the inventory.
 Maintenance, such as an upgrade, is left to you.
 
+If an interrupted run has worked on a host with a fault, repair first resumes that run.
+--yes alone does not resume a run that replaces the cluster's data.
+
 To renew expired certificates, repair needs a source of new ones. It uses the CA or the
 sign_command of the inventory's certificates block. Otherwise pass ca_file and
 ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.

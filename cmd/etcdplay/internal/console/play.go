@@ -77,6 +77,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 	if err := op.Check(plan); err != nil {
 		return err
 	}
+	answered = answered && op.TextToResume(plan.Plan) == ""
 	if !answered && (req.IsLastRun || plan.Plan != nil && plan.MayChange()) {
 		if !ui.CanAsk() {
 			return NoTerminal(words.noTerminal)

@@ -25,7 +25,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
@@ -35,8 +34,11 @@ type Cluster struct {
 	inventory.Draft
 	Pool   *hosts.Pool      // to the hosts of Draft, once they are known
 	Unread map[string]error // why hosts are not in Draft.Found
-	// NotListed is why no member has listed the members, so that they are those in the data of the first host.
+	// NotListed is why no member has listed the members, so that they are those in the data on the host ListedOn.
 	NotListed error
+	ListedOn  string
+	// Choice says which cluster was taken and why, if the settings and the data of the first host disagree; else "".
+	Choice string
 	// Outsider is the first host if it has none of the members, as after a copy of a member's disk; else "".
 	Outsider string
 
@@ -46,6 +48,7 @@ type Cluster struct {
 	there        []engine.Installation // all on the first host
 	isSilent     bool                  // the etcd of the first host has not answered
 	ambiguity    error                 // why none of these could be chosen, unless they are members of one cluster
+	noMembers    error                 // why the first host shows no members; another host may
 	certificate  clientcert.Found      // of the first host, if Draft.TLS is on the hosts
 	patience     Patience
 }
@@ -68,7 +71,7 @@ func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, 
 	d := &Cluster{Draft: draft, address: at, patience: patience, Pool: s.NewPool(engine.Cluster{}, nil, scrub)}
 	d.Pool.KeysApart = true
 	d.User, d.Port = cmp.Or(at.User, d.User), at.port
-	for _, step := range []func(context.Context) error{d.logIn, d.readFirst, d.findMembers, d.addIntended, d.readOthers} {
+	for _, step := range []func(context.Context) error{d.logIn, d.readFirst, d.findMembers, d.chooseCluster, d.readOthers} {
 		if err := step(ctx); err != nil {
 			d.Pool.Close()
 			if errors.Is(ctx.Err(), context.Canceled) {
@@ -125,11 +128,11 @@ func (d *Cluster) readFirst(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if len(d.listEndpoints()) == 0 && d.installation.Unit == "" && (!d.installation.Running || d.installation.Manager != "") {
+	if len(listEndpoints(d.installation)) == 0 && d.installation.Unit == "" && (!d.installation.Running || d.installation.Manager != "") {
 		return engine.Tag(fmt.Errorf("%s has no etcd: no etcd is running, and there is no unit with etcd in its name, no kubeadm static pod, and no k3s or RKE2 server with etcd. "+
 			"Name the host of a member", d.address.Host), runs.ErrInput)
 	}
-	isSecure := slices.ContainsFunc(d.listEndpoints(), func(u string) bool { return strings.HasPrefix(u, "https:") })
+	isSecure := slices.ContainsFunc(listEndpoints(d.installation), func(u string) bool { return strings.HasPrefix(u, "https:") })
 	if !isSecure || d.TLS.Files() != (engine.TLSFiles{}) {
 		return nil
 	}
@@ -146,9 +149,9 @@ func (d *Cluster) readFirst(ctx context.Context) (err error) {
 	return nil
 }
 
-// listEndpoints returns the URLs at which the first host may reach its own member.
-func (d *Cluster) listEndpoints() (all []string) {
-	m := d.installation.Member
+// listEndpoints returns the URLs at which a host may reach its own member.
+func listEndpoints(i engine.Installation) (all []string) {
+	m := i.Member
 	for _, text := range slices.Concat(m.ClientURLs, m.ListenClientURLs) {
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" {
@@ -164,30 +167,22 @@ func (d *Cluster) listEndpoints() (all []string) {
 
 // findMembers asks the member on the first host. If that is down, its data has the members.
 func (d *Cluster) findMembers(ctx context.Context) error {
-	host, err := d.Pool.Host(ctx, d.first)
-	if err != nil {
-		return err
-	}
-	endpoints := d.listEndpoints()
+	endpoints := listEndpoints(d.installation)
 	if len(endpoints) == 0 { // etcd's default, as after the installation of a package
 		endpoints = []string{etcdflags.DefaultClientURL}
 	}
-	c, err := etcd.ListMembers(ctx, d.lookAtFirst(endpoints), endpoints)
+	c, err := etcd.ListMembers(ctx, d.lookAt(d.first, d.installation, endpoints), endpoints)
 	if err == nil {
 		d.setMembers(c)
 		return nil
 	}
-	d.NotListed, d.isSilent = err, true
-	data, _ := tasks.ReadDataDir(ctx, host, d.installation.DataDir) // the first error says more
-	if data.Outline == nil || len(data.Outline.Members) == 0 {
-		return engine.Tag(fmt.Errorf("the members are not known: %w, and %s has no data in %s that lists them. Name the host of another member",
+	d.NotListed, d.ListedOn, d.isSilent = err, d.address.Host, true
+	stored := d.readStored(ctx, d.first, d.installation)
+	d.ID, d.Members = stored.id, stored.members
+	if len(d.Members) == 0 {
+		d.noMembers = engine.Tag(fmt.Errorf("the members are not known: %w, and %s has no data in %s that lists them. Name the host of another member",
 			err, d.address.Host, cmp.Or(d.installation.DataDir, "its data directory")), conn.ErrUnreachable)
 	}
-	d.ID = data.Cluster
-	for _, m := range data.Outline.Members {
-		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs})
-	}
-	slices.SortFunc(d.Members, func(a, b engine.MemberSpec) int { return strings.Compare(a.Name, b.Name) })
 	return nil
 }
 

@@ -90,10 +90,9 @@ func withDefaults(i engine.Installation, listed engine.MemberSpec) engine.Instal
 	return i
 }
 
-// lookAtFirst returns the way to the chosen etcd of the first host, and to no other. Its IDs are not known yet, so it is
+// lookAt returns the way to one etcd of a host, and to no other. Its IDs are not known yet, so it is
 // treated as one whose IDs prove nothing.
-func (d *Cluster) lookAtFirst(endpoints []string) engine.Look {
-	i, spec := d.installation, d.first
+func (d *Cluster) lookAt(spec engine.HostSpec, i engine.Installation, endpoints []string) engine.Look {
 	spec.Member = i.Member
 	spec.Member.PeerURLs = []string{etcdflags.DefaultPeerURL}
 	spec.Member.ClientURLs = endpoints

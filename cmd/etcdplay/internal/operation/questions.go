@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
@@ -60,6 +61,10 @@ func (op *Operation) checkAnswers(plan *runs.Plan) error {
 	if op.site.Ask != nil || op.Rehearsal || op.Abort {
 		return nil
 	}
+	if typed := op.TextToResume(plan); typed != "" {
+		what := fmt.Sprintf("Run %s (%s) replaces the cluster's data, so its resume", op.Past.Identity.ID, op.Past.Playbook.Name)
+		return exit.Usagef("", "%s. Nothing was done.", typedAnswerNeeded(what, typed))
+	}
 	for _, loss := range plan.Losses {
 		if !slices.Contains(op.Confirm, loss.Typed) {
 			return exit.Usagef("", "%s. Nothing was done.", typedAnswerNeeded("The loss of "+loss.What, loss.Typed))
@@ -76,6 +81,31 @@ func (op *Operation) checkAnswers(plan *runs.Plan) error {
 		}
 	}
 	return nil
+}
+
+// TextToResume returns "" unless Yes is not enough for this plan, and Confirm lacks the text that is. A run that replaces
+// data may have been stopped on purpose, and long after its own confirmation. So only a person resumes it, by naming it or
+// by repeating that confirmation.
+func (op *Operation) TextToResume(plan *runs.Plan) string {
+	replacesData := func(e runs.Entry) bool {
+		isOnPath := e.Definition != nil && !e.Skipped && e.Place == engine.InPhase
+		return isOnPath && (e.Definition.Purpose == engine.RestoresData || e.Definition.Purpose == engine.RecoversCluster)
+	}
+	if !op.IsChosenRun || op.Abort || plan == nil || !slices.ContainsFunc(plan.Entries, replacesData) {
+		return ""
+	}
+	text := "resume " + op.Past.Identity.ID
+	accepted := []string{text}
+	for _, a := range op.Past.Answers {
+		if wasTyped := a.Yes && strings.Contains(a.Answer, " "); wasTyped { // all shipped texts have several words
+			text = a.Answer
+			accepted = append(accepted, text)
+		}
+	}
+	if slices.ContainsFunc(accepted, func(text string) bool { return slices.Contains(op.Confirm, text) }) {
+		return ""
+	}
+	return text
 }
 
 // MayOnlyRead reports whether the playbook has no task that is a change whatever its arguments are.

@@ -54,6 +54,8 @@ type Request struct {
 
 	Yes     bool     // answers ordinary questions
 	Confirm []string // each answers a question that requires typing this text
+	// IsChosenRun says that the program has chosen Past, and not the operator. See Operation.TextToResume.
+	IsChosenRun bool
 	// WritesInventory lets Run correct the inventory without a question, see Result.Inventory.
 	WritesInventory bool
 	// KeepsMembers says that the members in the inventory are the wanted ones, which later runs bring about.

@@ -144,6 +144,7 @@ func newRequest(req operation.Request, remedy check.Remedy) operation.Request {
 		req.Playbook, req.Vars, req.KeepsMembers = remedy.Playbook, remedy.Vars, true
 	} else { // an open run has its own target
 		req.Inventory, req.Cluster, req.Abort = "", "", remedy.Verb == "abort"
+		req.IsChosenRun = true
 	}
 	return req
 }

@@ -275,7 +275,7 @@ func TestRequests(t *testing.T) {
 		resume := given
 		resume.WritesInventory = true
 		abort, run := resume, resume
-		abort.Abort = true
+		abort.Abort, abort.IsChosenRun, resume.IsChosenRun = true, true, true
 		run.Playbook, run.Vars, run.KeepsMembers = "replace-member", []string{"failed=b"}, true
 		run.Inventory, run.Cluster = "all.hcl", "prod"
 		given.Inventory, given.Cluster = "all.hcl", "prod"

@@ -2,4 +2,6 @@ playbook "x" {
   language = 1
 }
 
-task "etcd_members" "m" {}
+task "playbook" "next" {
+  source = "deep6.hcl"
+}

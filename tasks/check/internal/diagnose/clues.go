@@ -12,6 +12,7 @@ type Down struct {
 	Obstacle        *Obstacle
 	DataFault       DataFault
 	NeverServed     bool
+	CannotJoin      bool // because of its initial-* settings
 	RefusedSettings bool // etcd has said so at its last exit
 }
 
@@ -19,6 +20,7 @@ func (j *judge) explain(m world.Member) Down {
 	h := j.Host(m.Host)
 	return Down{
 		Member: m, Host: h, Obstacle: j.findObstacle(h), DataFault: j.findDataFault(m),
+		CannotJoin:  j.hasNeverServed(m) && h.LacksData() && h.Start.InitialCluster.IsSet && !j.isSetToJoin(m),
 		NeverServed: j.hasNeverServed(m), RefusedSettings: exitedOnSettings(h),
 	}
 }

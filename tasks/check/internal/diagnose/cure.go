@@ -39,6 +39,7 @@ const (
 	ReconnectMember
 	ReconnectHost // Hosts
 	ResumeStop    // RunID
+	AwaitRun      // RunID; another finding has the command
 	AbortOutdatedRun
 	StartMember
 	StartMasked

@@ -35,11 +35,10 @@ func (j *judge) hasDataFault(m world.Member) bool { return j.findDataFault(m) !=
 
 func (j *judge) findDataFault(m world.Member) DataFault {
 	h := j.Host(m.Host)
-	isSetToJoin := j.hasNeverServed(m) && !h.Alone && h.NewCluster == ""
 	switch {
 	case m.Foreign != "":
 		return RunsInOtherCluster
-	case h.LacksData() && isSetToJoin:
+	case h.LacksData() && j.isSetToJoin(m):
 		return NoDataFault
 	case h.LacksData():
 		return DataMissing

@@ -72,6 +72,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		return &j.Diagnosis
 	}
 	j.members = j.listMembers()
+	j.forgetBlankData()
 	j.peerFaults = j.listPeerFaults()
 	j.state = j.classify()
 	j.steps = j.state.ListSteps()
@@ -111,8 +112,10 @@ func Judge(f facts.Facts) *Diagnosis {
 	}
 	j.judgeDataDirs()
 	j.judgeNeighbours()
+	j.judgeIneffective()
 	j.judgeLeftRuns()
 	j.judgeRuns()
+	j.deferToOpenRuns()
 	if f.Pace.IsWanted {
 		j.keepSpeedFindings()
 	}

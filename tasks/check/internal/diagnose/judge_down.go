@@ -23,7 +23,7 @@ func (j *judge) judgeDown(m world.Member) {
 	case m.Foreign != "" && !j.isReinstalled(down.Host):
 		code, p = "member-in-other-cluster", MemberInOtherCluster{m.Foreign}
 	case down.NeverServed:
-		code, p = "member-not-started", MemberNotStarted{endsTolerance}
+		code, p = "member-not-started", MemberNotStarted{endsTolerance, down.CannotJoin}
 	}
 	if j.mayBeInQuorum(m) {
 		f := j.add(Warning, code, j.LabelOf(m), MemberHidden{down})

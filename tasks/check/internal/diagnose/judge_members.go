@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -31,6 +32,7 @@ func (j *judge) judgeMembers() {
 			j.judgeName(m)
 			j.judgePeerURLs(m)
 		}
+		j.judgeClientURLs(m)
 		if j.HasInventory() && m.Host == "" {
 			j.judgeWithoutHost(m)
 		}
@@ -91,6 +93,21 @@ func (j *judge) judgeName(m world.Member) {
 		if isOtherHost && other.Member.Name == m.Name && sharesURL(other.Member.ClientURLs, m.ClientURLs) {
 			restart := j.newRemedy(RestartsMember, "restart-member", j.withDowntime("member="+m.Host)...)
 			j.add(Warning, "address-changed", m.Host, NameTaken{other.Name}).offer(restart)
+		}
+	}
+}
+
+// judgeClientURLs is for a member with the settings of another. Members that share the URL of a load balancer are fine.
+func (j *judge) judgeClientURLs(m world.Member) {
+	for _, other := range j.members {
+		for _, url := range m.ClientURLs {
+			isOn := func(m world.Member) bool {
+				return slices.Contains(lists.Map(m.PeerURLs, locality.HostOf), locality.HostOf(url))
+			}
+			isOthers := facts.IsRemote(url) && slices.Contains(other.ClientURLs, url) && isOn(other) && !isOn(m)
+			if isOthers && other.Name != m.Name { // else see judgeName
+				j.add(Warning, "member-differs", j.LabelOf(m), ClientURLTaken{url, j.LabelOf(other)})
+			}
 		}
 	}
 }

@@ -42,3 +42,16 @@ func (j *judge) judgeNextVersion(h *facts.Host, running string) {
 		j.addOn(Note, "next-start-differs", h, p).offer(j.upkeep("restart-member", "member="+h.Name))
 	}
 }
+
+// judgeIneffective comes after the faults, since a setting without effect may be their cause.
+func (j *judge) judgeIneffective() {
+	hosts := j.hostsThat(func(h *facts.Host) bool { return len(h.Ineffective) > 0 })
+	if len(hosts) == 0 {
+		return
+	}
+	level := Note
+	if j.isBroken() {
+		level = Warning
+	}
+	j.addShared(level, "setting-ignored", hosts, SettingsIneffective{})
+}

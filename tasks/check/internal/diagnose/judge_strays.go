@@ -56,10 +56,13 @@ func (j *judge) judgeStray(id string, strays []facts.Stray) {
 		if wasMember || state == StrayServes {
 			level = Critical
 		}
-		return j.add(level, "stray-etcd", prose.List(hosts), StrayEtcd{ClusterID: id, WasMember: wasMember, State: state, AtEndpoints: len(wanted) > 0})
+		p := StrayEtcd{ClusterID: id, WasMember: wasMember, State: state, AtEndpoints: len(wanted) > 0, HasOnlyKeys: j.hasOnlyKeys(id)}
+		return j.add(level, "stray-etcd", prose.List(hosts), p)
 	}
 	stop := func(cost Cost) Remedy { return j.newRemedy(cost, "stop-stray", "hosts="+listHosts(hosts)) }
 	switch {
+	case len(wanted) > 0 && j.hasOnlyKeys(id): // so the inventory probably has the wrong cluster
+		add(StrayServes).require(NeedData, hosts...)
 	case len(wanted) > 0:
 		f := add(StrayServes).require(NeedData, hosts...).offer(stop(StopsUsedStray).leaveToPerson()).show(stop(StopsUsedStray))
 		for _, host := range wanted { // repair takes a host for retired after stop-stray, and would not join it
@@ -78,6 +81,14 @@ func (j *judge) judgeStray(id string, strays []facts.Stray) {
 	default:
 		add(StrayUseless).offer(stop(StopsStray))
 	}
+}
+
+// hasOnlyKeys reports whether another cluster may have keys, and the inventory's cluster has never had one.
+func (j *judge) hasOnlyKeys(id string) bool {
+	isUnused := func(id string) bool {
+		return slices.ContainsFunc(j.Rivals, func(i facts.Instance) bool { return i.ID == id && !i.IsUsed() })
+	}
+	return isUnused(j.Cluster.ID) && !isUnused(id)
 }
 
 // wasMember reports whether the etcd has the ID of this cluster, or knows one of its members.

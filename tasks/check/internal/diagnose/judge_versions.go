@@ -32,9 +32,11 @@ func (j *judge) judgeVersions() {
 	}
 	target, remedies := j.chooseUpgrade(running)
 	for _, v := range running {
-		if found := j.listFlaws(v); len(found) > 0 {
-			level := flawLevels[found[0].Severity]
-			j.addShared(level, found[0].Code, members[v], VersionFlawed{v, found, target}).offer(remedies...)
+		found := j.listFlaws(v)
+		if urgent := lists.Filter(found, needsUpgrade); len(urgent) > 0 {
+			j.addShared(flawLevels[urgent[0].Severity], urgent[0].Code, members[v], VersionFlawed{v, urgent, target}).offer(remedies...)
+		} else if len(found) > 0 {
+			j.addShared(Note, found[0].Code, members[v], VersionFlawed{Version: v, Flaws: found})
 		}
 	}
 	if len(running) < 2 {
@@ -46,6 +48,8 @@ func (j *judge) judgeVersions() {
 	}
 	j.add(level, "versions-differ", wholeCluster, VersionsDiffer{running, members, target}).offer(remedies...)
 }
+
+func needsUpgrade(f flaws.Flaw) bool { return !f.IsTolerated }
 
 var flawLevels = map[flaws.Severity]Level{flaws.Low: Note, flaws.Medium: Warning, flaws.High: Critical}
 
@@ -67,7 +71,7 @@ func (j *judge) chooseUpgrade(running []string) (target string, remedies []Remed
 	latest := running[len(running)-1]
 	for _, v := range append([]string{latest}, releases.Newest()...) {
 		steps, err := releases.Path(running, v, nil)
-		if err != nil || len(j.listFlaws(v)) > 0 {
+		if err != nil || slices.ContainsFunc(j.listFlaws(v), needsUpgrade) {
 			continue
 		}
 		if len(steps) == 0 || j.Manager().Name != "" {

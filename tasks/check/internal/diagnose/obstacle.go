@@ -48,6 +48,7 @@ const (
 	DataDirAbandoned
 	AddressLost
 	PortTaken
+	JoinRefused // Items has the right initial-cluster
 	SettingsRefused
 
 	// These keep the etcd that runs from getting ahead; see findStall.
@@ -88,6 +89,7 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 	}
 	incompatible := j.findIncompatibleBinary(h)
 	lostAddress := j.findAddressObstacle(h)
+	join := j.findJoinObstacle(h)
 	blame := j.blameSettings(h)
 	switch {
 	case !h.WasRead() && j.Connection(h.Name).Kind == "none":
@@ -144,6 +146,8 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return lostAddress
 	case j.isPortTaken(h):
 		return newObstacle(h, PortTaken, NeedNetwork)
+	case join != nil:
+		return join
 	case blame.mention == byName:
 		return &Obstacle{Kind: SettingsRefused, Need: NeedSettings, Host: h, Blame: blame}
 	}

@@ -63,6 +63,7 @@ type (
 		WasMember   bool
 		State       StrayState
 		AtEndpoints bool // it serves on a host that the inventory lists as a member
+		HasOnlyKeys bool // it has keys, and the inventory's cluster has never had any
 	}
 )
 
@@ -74,7 +75,7 @@ type (
 		EndsTolerance bool // no further voter may fail
 	}
 	// MemberNotStarted was added, and has never served.
-	MemberNotStarted struct{ EndsTolerance bool }
+	MemberNotStarted struct{ EndsTolerance, CannotJoin bool }
 	// MemberInOtherCluster runs on the data of another cluster.
 	MemberInOtherCluster struct{ ClusterID string }
 	// MemberHidden does not answer here, but the cluster could have no quorum without such members.
@@ -102,6 +103,8 @@ type (
 	AddressesChanged struct{ Members []world.Member }
 	// NameTaken is a member that is listed under the name of another host.
 	NameTaken struct{ Other string }
+	// ClientURLTaken is a member that advertises the client URL of another member's host.
+	ClientURLTaken struct{ URL, Other string }
 	// HostWithoutMember is among the inventory's members, and has no member.
 	HostWithoutMember struct {
 		Unread  bool
@@ -237,6 +240,8 @@ type (
 	}
 	// NextSettingsDiffer from the settings that are in use.
 	NextSettingsDiffer struct{}
+	// SettingsIneffective are written on these hosts, and not used by etcd.
+	SettingsIneffective struct{}
 	// Differences is those that have the same cure.
 	Differences struct{ All []Difference }
 )

@@ -33,6 +33,7 @@ type Facts struct {
 	OpenURLs       []string        `json:",omitempty"` // at which other machines can write without credentials
 	Strays         []Stray
 	Instances      []Instance `json:",omitempty"` // set if the endpoints lead to several clusters with the same IDs
+	Rivals         []Instance `json:",omitempty"` // all clusters that answer, if another one than the inventory's does
 	Move           Move
 	Backups        []Destination
 	Sources        sources.List `json:",omitzero"` // what the destinations have together, compared with the cluster
@@ -104,7 +105,8 @@ type Run struct {
 	By           string // run, process and user, if it was found at work by its lock or lease
 	ClusterID    string
 	PeerURLs     []string // of the voters after its last task
-	Intent       Intent   `json:",omitzero"` // only of a run that is known from its note
+	Hosts        []string `json:",omitempty"` // that an open run has changed, or that its variables name
+	Intent       Intent   `json:",omitzero"`  // only of a run that is known from its note
 }
 
 // Timer is a playbook that a timer runs regularly on the cluster.

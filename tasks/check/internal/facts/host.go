@@ -68,12 +68,13 @@ type Host struct {
 	OpenWALUnknown bool                // the process does not show where its WAL is
 
 	// The next start.
-	Start      Start
-	NewCluster string               // the setting that calls the cluster new, with its file and line
-	Alone      bool                 // the initial cluster has no other member
-	ForcesNew  string               // the setting that would remove all other members
-	Next       *configure.NextStart // how it differs from the etcd that runs; nil if that is not known
-	Changes    []Change             // the values of Next.Settings
+	Start       Start
+	NewCluster  string               // the setting that calls the cluster new, with its file and line
+	Alone       bool                 // the initial cluster has no other member
+	ForcesNew   string               // the setting that would remove all other members
+	Next        *configure.NextStart // how it differs from the etcd that runs; nil if that is not known
+	Ineffective []Ineffective        `json:",omitempty"`
+	Changes     []Change             // the values of Next.Settings
 
 	// How the host differs from the inventory.
 	Unapplied   []Unapplied             `json:",omitempty"`
@@ -195,7 +196,9 @@ type Start struct {
 	PeerListenersKnown bool
 	PeerCertFile       string
 	HasClientCA        bool
-	LostEnvFile        string `json:",omitempty"` // see etcdunit.Start.LostEnvFile
+	// InitialCluster is not set if it is unclear.
+	InitialCluster Setting `json:",omitzero"`
+	LostEnvFile    string  `json:",omitempty"` // see etcdunit.Start.LostEnvFile
 }
 
 // Setting is the value of a flag, with secrets masked.
@@ -210,6 +213,9 @@ type Change struct {
 	Flag      string
 	Now, Next Setting
 }
+
+// Ineffective is a setting that is written, and that etcd does not use. Secrets are masked.
+type Ineffective struct{ Setting, Why string }
 
 // Unapplied is one of the inventory's settings that a host does not have. Secrets are masked, and "" means not set.
 type Unapplied struct{ Flag, Wanted, Actual string }

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
-// Instance is one of several clusters that have the same IDs.
+// Instance is one of several clusters, which may have the same IDs.
 type Instance struct {
 	etcd.Instance
 	Hosts  []string // of the inventory, at which it answers

@@ -18,6 +18,9 @@ type Flaw struct {
 	What     string // completes "etcd 3.5.1 …"
 	Only     Scope
 	Source   string
+	// IsTolerated says that minor versions which are still maintained get no fix. Such a bug is only worth a note, and
+	// does not make their newest releases unfit as the target of an upgrade.
+	IsTolerated bool
 	// since is the first version that has the bug, and fixed the first one of each minor
 	// version without it. Later minor versions do not have the bug at all.
 	since string
@@ -81,6 +84,18 @@ var flaws = []Flaw{
 		What: "can corrupt its data if it receives a snapshot from the leader during a defragmentation", Source: pulls + "20653",
 	},
 	{
+		Code: "version-loses-data", Severity: Medium, since: "3.5.0", fixed: []string{"3.5.17"},
+		What: "can apply only a part of a transaction that fails", Source: pulls + "18799",
+	},
+	{
+		Code: "version-loses-data", Severity: Low, since: "3.4.0", fixed: []string{"3.4.42", "3.5.28", "3.6.9"},
+		What: "can answer a linearizable read with outdated data after its process was paused", Source: pulls + "21417",
+	},
+	{
+		Code: "version-loses-data", Severity: Low, since: "3.4.0", fixed: []string{"3.7.0"}, IsTolerated: true,
+		What: "can apply a transaction on some members only, if it writes and also reads a compacted revision; only 3.7 has the fix", Source: pulls + "21432",
+	},
+	{
 		Code: "version-ended", Severity: Medium, since: "0.0.0", fixed: []string{"3.4.0"},
 		What: "gets no more fixes", Source: "https://etcd.io/docs/v3.3/op-guide/versioning/",
 	},
@@ -103,6 +118,14 @@ var flaws = []Flaw{
 	{
 		Code: "version-insecure", Severity: Medium, since: "3.0.0", fixed: []string{"3.4.42", "3.5.28", "3.6.9"}, Only: WithAuth,
 		What: "does not check user permissions for several API calls (CVE-2026-33413)", Source: advisories + "GHSA-q8m4-xhhv-38mg",
+	},
+	{
+		Code: "version-insecure", Severity: Low, since: "3.4.25", fixed: []string{"3.5.32", "3.6.13"}, Only: WithTLS,
+		What: "accepts revoked client certificates if listen-client-http-urls is set", Source: advisories + "GHSA-3wh4-j44w-pg92",
+	},
+	{
+		Code: "version-insecure", Severity: Medium, since: "3.5.0", fixed: []string{"3.5.36"}, Only: WithAuth,
+		What: "does not check the permissions for writes during an alarm", Source: "https://github.com/etcd-io/etcd/blob/v3.5.36/server/etcdserver/apply.go",
 	},
 	{
 		Code: "version-loses-data", Severity: Low, since: "3.5.0", fixed: []string{"3.5.37", "3.6.18", "3.7.5"},

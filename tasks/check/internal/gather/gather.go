@@ -123,6 +123,7 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 	}
 	f.Strays = append(f.Strays, findSecondClusters(ctx, l, f.Cluster, o.Hosts)...)
 	g.readInstances(ctx, l)
+	g.readRivals(ctx, l)
 	g.membersLook = l
 	g.completeHashes(ctx)
 	if o.Backups != nil {
@@ -158,6 +159,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 			all.Go(func() { h.readActivity(ctx, l) })
 		}
 	}
+	g.noteIneffective()
 	g.examineHosts(ctx, focus)
 	g.readWALEnds(ctx)
 	g.examineUnconfigured(ctx)

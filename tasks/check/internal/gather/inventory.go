@@ -35,6 +35,23 @@ func listUnapplied(spec engine.HostSpec, start etcdunit.Start) []facts.Unapplied
 	})
 }
 
+// noteIneffective follows the survey, because the version of a member decides which settings it knows.
+func (g *Reading) noteIneffective() {
+	for _, h := range g.hosts {
+		if !h.WasRead() || !h.Start.Known || h.Manager != "" {
+			continue
+		}
+		version := ""
+		if m := g.Facts.Cluster.OnHost(h.Name); m != nil {
+			version = m.Version
+		}
+		for _, found := range h.seen.BootSettings().ListIneffective(version) {
+			set := etcdunit.Setting{Name: found.Name, Value: maskValue(found.Flag, found.Value), At: found.At}
+			h.Ineffective = append(h.Ineffective, facts.Ineffective{Setting: set.String(), Why: found.Why})
+		}
+	}
+}
+
 func maskValue(flag, value string) string {
 	if value != "" && secret.IsName(flag) {
 		return secret.Masked

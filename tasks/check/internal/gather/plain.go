@@ -41,6 +41,9 @@ func noteStart(h *facts.Host, start etcdunit.Start) {
 		HasClientCA:        start.Value("trusted-ca-file") != "",
 		LostEnvFile:        start.LostEnvFile(),
 	}
+	if _, unclear := start.Setting("initial-cluster"); unclear == "" {
+		h.Start.InitialCluster = maskSetting(start, "initial-cluster")
+	}
 	h.ForcesNew, _ = start.ForcesNewCluster()
 	h.Alone = !strings.Contains(start.Value("initial-cluster"), ",")
 	state, unclear := start.Setting("initial-cluster-state")

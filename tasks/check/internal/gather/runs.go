@@ -3,6 +3,8 @@ package gather
 import (
 	"slices"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -66,10 +68,31 @@ func readRuns(l engine.Look, hosts []*facts.Host, working *runs.Holder, recent *
 			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
 			Open:    slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
 			UsesV2:  usesV2(r),
+			Hosts:   listWorkedHosts(r, l.Cluster),
 			Rejoins: r.HasTrueVariable("rejoin"),
 		})
 	}
 	return found
+}
+
+// listWorkedHosts returns facts.Run.Hosts.
+func listWorkedHosts(r *runs.Record, c engine.Cluster) (hosts []string) {
+	if r.State == runs.RunOK || r.State == runs.RunAborted {
+		return nil
+	}
+	for _, t := range r.History {
+		if t.Effect == engine.Change || t.Effect == engine.Destroy {
+			hosts = append(hosts, t.Host)
+		}
+	}
+	for _, in := range r.Inputs {
+		for _, v := range cty.DeepValues(in.Value) {
+			if v.Type() == cty.String && v.IsKnown() && !v.IsNull() && !v.IsMarked() && in.Source != "default" {
+				hosts = append(hosts, v.AsString())
+			}
+		}
+	}
+	return lists.Filter(lists.Union(hosts), func(host string) bool { return c.PeerURLs[host] != nil })
 }
 
 func usesV2(r *runs.Record) bool {

@@ -2,6 +2,7 @@ package gather
 
 import (
 	"context"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -21,4 +22,21 @@ func findSecondClusters(ctx context.Context, l engine.Look, c world.Cluster, hos
 		return facts.Stray{Host: h.Name, Stray: etcd.ExamineStray(ctx, l, h.Member)}
 	})
 	return lists.Filter(found, func(s facts.Stray) bool { return s.Serves && world.IsOtherCluster(s.ClusterID, c.ID) })
+}
+
+// readRivals reads the members and keys of all clusters that answer, if there are several to choose from.
+func (g *Reading) readRivals(ctx context.Context, l engine.Look) {
+	f := &g.Facts
+	hosts := slices.Concat(g.options.Hosts, g.options.SpareHosts)
+	var ofStrays []string
+	for _, h := range hosts {
+		if slices.ContainsFunc(f.Strays, func(s facts.Stray) bool { return s.Host == h.Name && s.Serves && s.Twin == nil }) {
+			ofStrays = append(ofStrays, h.Member.ClientURLs...)
+		}
+	}
+	hasForeignMember := slices.ContainsFunc(f.Cluster.Members, func(m world.Member) bool { return m.Foreign != "" })
+	othersAnswer := !f.Cluster.Known && f.Cluster.ID != "" && !f.Cluster.Split
+	if len(ofStrays) > 0 || hasForeignMember || othersAnswer {
+		f.Rivals = listInstances(ctx, l, lists.Union(f.Endpoints, ofStrays), hosts)
+	}
 }

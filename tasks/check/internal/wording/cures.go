@@ -65,7 +65,7 @@ var cures = map[diagnose.CureKind]string{
 	diagnose.ProveQuorumLost:      "The cluster needs a recovery, but it may still serve other clients. First fix what safety rule Q12 names.",
 	diagnose.ChooseDataThenMove:   "The members have different values at the same revision. Decide which host has the right data, and name it when you change the addresses.",
 	diagnose.AbortOutdatedRun:     "An unfinished run keeps etcd from starting. Abort that run: it cannot be resumed, because the members have changed since.",
-	diagnose.ChooseV2OrV3:         "Too few members have their data for a quorum, and the cluster has v2 keys, which no snapshot or backup has. Compare what each command loses, and run one of them.",
+	diagnose.ChooseV2OrV3:         "Too few members have their data for a quorum, and the cluster has v2 keys, which no snapshot or backup has. Read what a recovery loses before you run it.",
 	diagnose.ChooseSource:         "No source has all writes, and starting the members does not bring them together. Decide which writes to keep, and run the command for that source.",
 	diagnose.RecoverFromBestData:  "Too few members have their data for a quorum, so starting them does not help. Rebuild the cluster from the most complete data that is left.",
 	diagnose.BootstrapOrRestore:   "If the cluster is new, bootstrap it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet.",
@@ -128,6 +128,8 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 		return "Let the survivor of the interrupted recovery run without force-new-cluster, before any other member starts."
 	case diagnose.ResumeStop:
 		return "Resume run " + c.RunID + ", which stopped etcd on that host. The run starts the member once its data is ready."
+	case diagnose.AwaitRun:
+		return "Run " + c.RunID + " may be the cause, because it has not finished. Resume that run first."
 	case diagnose.ReadLogAfterRestart:
 		return "Run " + c.RunID + " has restarted the member, which did not help, and nothing has changed since. Its log shows what it is waiting for."
 	case diagnose.ResumeOutage:

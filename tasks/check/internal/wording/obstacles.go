@@ -80,6 +80,8 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 		return w.describeUnbound(o)
 	case diagnose.PortTaken:
 		return say("another process listens at "+h.Listening, "Stop that process.", w.onHost(h.Name, "ss", "-tlnp"))
+	case diagnose.JoinRefused:
+		return say(w.describeJoinFault(h), "Set initial-cluster to "+o.Items[0]+", and initial-cluster-state to existing."+w.thenRepair())
 	case diagnose.SettingsRefused:
 		return w.describeRefused(o.Blame)
 	case diagnose.DataDisplaced:
@@ -90,7 +92,8 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 			"Set data-dir to the directory with the data, also in the inventory and in any tool that manages etcd's settings. Make sure that its disk is mounted.")
 	case diagnose.WALElsewhere:
 		return say(fmt.Sprintf("etcd looks for its WAL in %s, but there is a WAL in %s", h.WALDir, prose.List(o.Items)),
-			"If that WAL belongs to the member, stop etcd on that host. Then correct data-dir, wal-dir and the mounts, or move the data back.")
+			"If that WAL belongs to the member, stop etcd on that host. Then correct data-dir, wal-dir and the mounts, or move the data back. "+
+				"If you change data-dir, change data_dir in the inventory too.")
 	case diagnose.StrayWALFiles:
 		return say("etcd treats "+prose.List(h.StrayWALFiles)+" as part of its WAL, but did not write it", "Move it out of the WAL directory.")
 	case diagnose.IdleDisks:

@@ -107,6 +107,10 @@ func (w Writer) describeStray(f *diagnose.Finding, p diagnose.StrayEtcd) *Text {
 func (w Writer) describeSecondCluster(f *diagnose.Finding, p diagnose.StrayEtcd) *Text {
 	cause := fmt.Sprintf("A second cluster, %s, serves at the inventory's endpoints on %s. Clients that connect there do not get the data of cluster %s.",
 		p.ClusterID, f.About, w.Cluster.ID)
+	if p.HasOnlyKeys {
+		return say(cause, fmt.Sprintf("The inventory probably has the wrong cluster, because only the second cluster has had keys. "+
+			"If so, write id = %q into the inventory's cluster block, and check again.", p.ClusterID))
+	}
 	cure := fmt.Sprintf("If the second cluster is the right one, write id = %q into the inventory's cluster block. "+
 		"Otherwise save what clients have written to it. Then stop it, and join its hosts to the cluster.", p.ClusterID)
 	return say(cause, cure)

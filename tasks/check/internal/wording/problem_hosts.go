@@ -83,6 +83,8 @@ func (w Writer) hostProblem(f *diagnose.Finding) *Text {
 	case diagnose.ManifestParked:
 		return say(fmt.Sprintf("On %s, %s.", h.Name, describeParked(h))+
 			when(h.Pod.Parked, " etcd still serves, but kubelet may stop it at any time, and will not start it again."), "Move the manifest back.")
+	case diagnose.SettingsIneffective:
+		return say(w.describeIneffective(f.Names), "Correct or remove these settings. A correction takes effect at the next restart of the member.")
 	case diagnose.NextStartFails:
 		return say(fmt.Sprintf("After a restart, etcd on %s would not come back: %s.", h.Name, strings.Join(h.Next.Problems, "; ")), cureBeforeReboot)
 	case diagnose.NextVersionDiffers:
@@ -171,4 +173,19 @@ func describeSetting(set facts.Setting) string {
 		return "not set"
 	}
 	return set.Value + when(set.At != "", " ("+set.At+")")
+}
+
+// describeIneffective has one sentence for the settings that hosts share, and that have the same reason.
+func (w Writer) describeIneffective(hosts []string) string {
+	var sentences groups
+	for _, host := range hosts {
+		var settings groups
+		for _, found := range w.Host(host).Ineffective {
+			settings.add(found.Why, found.Setting)
+		}
+		for _, text := range settings.format("%s: %s", prose.List) {
+			sentences.add(text, host)
+		}
+	}
+	return strings.Join(sentences.format("On %s, etcd does not use %s.", w.names), " ")
 }

@@ -2,6 +2,7 @@ package wording
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -22,7 +23,11 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 	case diagnose.MemberDown:
 		return say(fmt.Sprintf("Member %s does not serve: %s.", f.About, w.describeDown(p.Down))+when(p.EndsTolerance, lastFailure), "")
 	case diagnose.MemberNotStarted:
-		return say("Member "+f.About+" was added to the cluster, but has never served."+when(p.EndsTolerance, lastFailure), "")
+		cause := "Member " + f.About + " was added to the cluster, but has never served."
+		if p.CannotJoin && f.Host != nil {
+			cause += " It cannot join, because " + w.describeJoinFault(f.Host) + "."
+		}
+		return say(cause+when(p.EndsTolerance, lastFailure), "")
 	case diagnose.MemberInOtherCluster:
 		return say(fmt.Sprintf("Member %s runs on the data of another cluster, %s.", f.About, p.ClusterID), "")
 	case diagnose.MemberHidden:
@@ -56,6 +61,9 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 	case diagnose.NameTaken:
 		return say(fmt.Sprintf("The member on %s is listed with the name and the client URL of %s, which has run on a copy of its data.", f.About, p.Other),
 			"Restart the member once etcd on "+p.Other+" is stopped.")
+	case diagnose.ClientURLTaken:
+		return say(fmt.Sprintf("Member %s advertises the client URL %s, which belongs to %s. Clients that ask for the member list never reach %[1]s.", f.About, p.URL, p.Other),
+			"Set advertise-client-urls to the address of its own host, and restart the member.")
 	case diagnose.HostWithoutMember:
 		return say(fmt.Sprintf(noMember, f.About)+w.describeNonMember(f.Host, p), "")
 	case diagnose.MembershipUnknown:
@@ -80,6 +88,15 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 	return nil
 }
 
+// describeJoinFault names the setting that keeps a new member from joining.
+func (w Writer) describeJoinFault(h *facts.Host) string {
+	if h.NewCluster != "" {
+		return "its settings call the cluster new (" + h.NewCluster + ")"
+	}
+	set := h.Start.InitialCluster
+	return "its initial-cluster differs from the member list (" + set.Value + when(set.At != "", " in "+set.At) + ")"
+}
+
 func (w Writer) describeNonMember(h *facts.Host, p diagnose.HostWithoutMember) string {
 	switch {
 	case p.Unread:
@@ -87,6 +104,9 @@ func (w Writer) describeNonMember(h *facts.Host, p diagnose.HostWithoutMember) s
 	case p.Blocked != nil:
 		down := *p.Blocked
 		down.Member.Why = "etcd does not serve"
+		if slices.ContainsFunc(w.Strays, func(s facts.Stray) bool { return s.Host == h.Name && s.Serves }) {
+			down.Member.Why = "etcd serves another cluster"
+		}
 		return " It cannot join: " + w.describeDown(down) + "."
 	case p.OtherID != "":
 		return fmt.Sprintf(" Its data belongs to cluster %s, and the members that answer belong to cluster %s.", p.OtherID, w.ID)

@@ -18,6 +18,9 @@ import (
 func (w Writer) upkeepProblem(f *diagnose.Finding) *Text {
 	switch p := f.Problem.(type) {
 	case diagnose.VersionFlawed:
+		if p.Flaws[0].IsTolerated {
+			return say(w.describeFlaws(f.Names, p), "No patch release fixes that. It matters only if your clients use etcd in that way.")
+		}
 		return say(w.describeFlaws(f.Names, p), w.describeUpgrade(p.Target))
 	case diagnose.VersionsDiffer:
 		which := lists.Map(p.Versions, func(v string) string { return v + " on " + prose.List(p.Members[v]) })

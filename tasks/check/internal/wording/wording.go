@@ -36,7 +36,7 @@ func say(cause, cure string, commands ...string) *Text {
 // Describe words a finding. Its problem gives the cause and the usual cure, and the other fields amend these.
 func (w Writer) Describe(f *diagnose.Finding) Text {
 	t := cmp.Or(w.clusterProblem(f), w.identityProblem(f), w.memberProblem(f), w.dataProblem(f), w.hostProblem(f), w.tlsProblem(f), w.speedProblem(f), w.paceProblem(f), usageProblem(f), neighbourProblem(f), w.leftRunProblem(f), w.upkeepProblem(f))
-	t.Cause += w.describeDivergence(f) + describeConflicts(f) + w.describePeerFaults(f.PeerFaults) + describeNotRead(f.NotRead)
+	t.Cause += w.describeDivergence(f) + w.compareClusters(f) + describeConflicts(f) + w.describePeerFaults(f.PeerFaults) + describeNotRead(f.NotRead)
 	t.Progress = w.describeProgress(f.Progress)
 	t.Cause += when(t.Progress != "", " "+t.Progress)
 	t.Cure = w.describeCure(f, t.Cure)

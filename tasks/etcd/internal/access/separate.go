@@ -87,6 +87,7 @@ func (a *Cluster) describeSeparate(ctx context.Context, answers []listAnswer) st
 
 // Instance is one of several clusters that may have the same IDs.
 type Instance struct {
+	ID        string   `json:",omitempty"`
 	Endpoints []string // that lead to it
 	Members   []memberlist.Member
 	Keys      int64 // of the v3 API; -1 if they cannot be counted
@@ -141,7 +142,7 @@ func (a *Cluster) ListInstances(ctx context.Context) []Instance {
 func (a *Cluster) readInstance(ctx context.Context, answers []listAnswer) Instance {
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
-	found := Instance{Members: ListedFrom(answers[0].response.Members), Keys: -1}
+	found := Instance{ID: memberlist.HexID(answers[0].response.Header.ClusterId), Members: ListedFrom(answers[0].response.Members), Keys: -1}
 	found.Endpoints = lists.Filter(a.Endpoints, func(endpoint string) bool {
 		return slices.ContainsFunc(answers, func(s listAnswer) bool { return s.endpoint == endpoint })
 	})
