@@ -13,9 +13,9 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
-// maxDepth is how many playbooks can call, or extend, each other in a row. If the shipped playbooks get a further level,
+// maxCallDepth is how many playbooks can call each other in a row. If the shipped playbooks get a further level,
 // this must grow too, so that the callers of sites still fit.
-const maxDepth = 6
+const maxCallDepth = 6
 
 // loadCallees loads the playbooks that tasks call.
 func (s *loader) loadCallees(p *Playbook, decoded *syntax.Playbook, stack []string) engine.Diagnostics {
@@ -76,9 +76,9 @@ func (s *loader) loadCallee(x *syntax.Expr, t *syntax.Task, stack []string) (*Pl
 	if callee != nil {
 		height = callee.callHeight()
 	}
-	if len(stack)+height > maxDepth {
+	if len(stack)+height > maxCallDepth {
 		return nil, finding(diag.CallDepth, "Too many nested calls", "Playbooks can call each other up to %d levels deep, and %s exceeds that: %s.",
-			maxDepth, path, strings.Join(append(slices.Clone(stack), path), " -> "))
+			maxCallDepth, path, strings.Join(append(slices.Clone(stack), path), " -> "))
 	}
 	if known {
 		return callee, warning // nil if it has errors, which were reported

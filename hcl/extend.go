@@ -15,6 +15,9 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
+// maxExtendsDepth is how many playbooks can extend each other in a row.
+const maxExtendsDepth = 5
+
 // Shipped is the prefix of paths to files that come with the program. Such a path means
 // the same in every playbook.
 const Shipped = "etcdplay:playbooks"
@@ -50,9 +53,9 @@ func (s *loader) mergeWithBase(a *attempt, p *syntax.Playbook, files []string) (
 		return nil, finding(diag.BaseCycle, "Playbook extends itself", "%s extends itself: %s. Remove one of these extends blocks.",
 			name, strings.Join(append(slices.Clone(files[i:]), name), " -> "))
 	}
-	if len(files) >= maxDepth {
+	if len(files) >= maxExtendsDepth {
 		return nil, finding(diag.BaseDepth, "Too many nested extends", "Playbooks can extend each other up to %d levels deep, and %s exceeds that: %s.",
-			maxDepth, name, strings.Join(append(slices.Clone(files), name), " -> "))
+			maxExtendsDepth, name, strings.Join(append(slices.Clone(files), name), " -> "))
 	}
 	base, found := s.decodeFile(a, name, src)
 	if base == nil {

@@ -47,7 +47,7 @@ var lateFaults = map[string]func(l *lateLab, host int){
 	"wal-lost":      func(l *lateLab, host int) { l.whileStopped(host, "rm -r "+lateData+"/member/wal") },
 	"owned-by-root": func(l *lateLab, host int) { l.whileStopped(host, "chown -R root: "+lateData) },
 	"mistyped-data-dir": func(l *lateLab, host int) {
-		l.whileStopped(host, "install -d -o etcd -m 700 /var/lib/ectd && sed -i s,"+lateData+",/var/lib/ectd, "+lateEnv)
+		l.whileStopped(host, "install -d -o etcd -g etcd -m 700 /var/lib/ectd && sed -i s,"+lateData+",/var/lib/ectd, "+lateEnv)
 	},
 	"forced": func(l *lateLab, host int) {
 		l.shell(host, "echo ETCD_FORCE_NEW_CLUSTER=true >>"+lateEnv+" && systemctl restart etcd && sed -i /FORCE/d "+lateEnv)
@@ -57,10 +57,16 @@ var lateFaults = map[string]func(l *lateLab, host int){
 // TestLabLateInventory has the incidents that have gone wrong. Each fault is on the next host, from the first on.
 func TestLabLateInventory(t *testing.T) {
 	l := newLateLab(t)
-	for _, faults := range []string{"reinstalled", "reinstalled-and-used+stopped", "owned-by-root+owned-by-root+owned-by-root", "wiped"} {
+	for faults, want := range map[string]bool{
+		"reinstalled": true,
+		"wiped":       true,
+		"owned-by-root+owned-by-root+owned-by-root": true,
+		"reinstalled-and-used":                      false, // both clusters have keys
+		"forced":                                    false, // the other hosts are no longer members
+	} {
 		t.Run(faults, func(t *testing.T) {
-			if !l.in(t).drill(strings.Split(faults, "+"), 1) {
-				t.Error("the cluster was not repaired")
+			if got := l.in(t).drill(strings.Split(faults, "+"), 1); got != want {
+				t.Errorf("repaired without a person: got %t, want %t", got, want)
 			}
 		})
 	}
@@ -180,6 +186,8 @@ func (l *lateLab) drill(faults []string, from int) (isRepaired bool) {
 	return served == 3
 }
 
+var lateRemoval = regexp.MustCompile(`because they are not members|but no member of cluster`)
+
 var lateQuestion = regexp.MustCompile(`Cannot determine which cluster|name another host of that cluster|Name the host of another member`)
 
 // initFrom reports whether init has written the inventory of the cluster with the keys. Otherwise it must have asked.
@@ -189,7 +197,8 @@ func (l *lateLab) initFrom(host int) bool {
 	said, _ := shell.attempt(nil, "-c", "cd && bin/etcdplay init ssh://core@"+address(host)+" >inventory.hcl")
 	inventory := readText(l.t, filepath.Join(l.files, "inventory.hcl"))
 	hasAllHosts := lists.Count([]int{1, 2, 3}, func(host int) bool { return strings.Contains(inventory, hostName(host)) }) == 3
-	isRight := strings.Contains(inventory, `"`+l.id+`"`) && hasAllHosts && !strings.Contains(inventory, `"root"`)
+	namesRemoved := lateRemoval.MatchString(prose.OneLine(said))
+	isRight := strings.Contains(inventory, `"`+l.id+`"`) && (hasAllHosts || namesRemoved) && !strings.Contains(inventory, `"root"`)
 	hasAsked := lateQuestion.MatchString(prose.OneLine(said))
 	if !isRight && !hasAsked {
 		l.t.Errorf("init on host %d does not have cluster %s, and does not ask:\n%s\n%s", host, l.id, said, inventory)

@@ -2,11 +2,13 @@ package discovery
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -44,6 +46,10 @@ func (d *Cluster) chooseCluster(ctx context.Context) error {
 			chosen.members = withMember(rival.members, self)
 		}
 		d.Choice = choice.describe(d.address, own, *rival)
+	} else if len(chosen.members) == 1 {
+		others := lists.Without(lists.Map(intended, func(m engine.MemberSpec) string { return m.Name }), self.Name)
+		d.Choice = fmt.Sprintf("%s has %s, but its initial-cluster also names %s. Those hosts are left out, because they are not members.",
+			d.address.Host, own.describe(), prose.List(others))
 	}
 	d.ID, d.Members, d.NotListed, d.ListedOn = chosen.id, chosen.members, chosen.notListed, chosen.host
 	return d.noMembers
