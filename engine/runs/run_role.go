@@ -2,11 +2,13 @@ package runs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
@@ -50,7 +52,7 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 	if !saidYes || !textMatches {
 		var err error
 		if a, err = x.askOperator(ctx, x.address, q); err != nil {
-			return cty.NilVal, err
+			return cty.NilVal, x.adviseOnTyped(err, typed)
 		}
 		if a.Yes && typed != "" {
 			if err := x.recordOverride(fmt.Sprintf("%s: %q was typed", x.address, typed)); err != nil {
@@ -70,6 +72,15 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 	}
 	attrs["answered_by"] = cty.StringVal(a.By)
 	return x.finishTask(evaluate.WithConfirmation(cty.ObjectVal(attrs), x.plain), nil)
+}
+
+// adviseOnTyped adds the whole command to the error of a typed confirmation that nobody could answer. Its text may have
+// become known only after the cluster was stopped.
+func (x *taskRun) adviseOnTyped(err error, typed string) error {
+	if typed == "" || errors.Is(err, ErrInterrupted) || errors.Is(err, ErrState) {
+		return err
+	}
+	return fmt.Errorf("%w. To answer, run %s", err, advice.Inline("resume", x.env.Identity.ID, "--yes", "--confirm", typed))
 }
 
 // askOperator asks the operator a question and records the answer under key.

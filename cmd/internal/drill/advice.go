@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"mvdan.cc/sh/v3/shell"
 )
@@ -88,6 +89,8 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 			}
 			// A cluster that serves on older data may have been written to since.
 			choice = choice || f.Code == "data-went-back"
+			// No snapshot has v2 keys, so a person weighs them against the v3 keys, which alone undecidable counts.
+			choice = choice || (d.hasV2Key && strings.Contains(f.Cure, "the cluster has v2 keys"))
 			// Only a person knows whether clients use a second cluster that serves.
 			choice = choice || d.isSplitOff(f) || f.Code == "stray-etcd" && slices.ContainsFunc(d.faults, func(o Fault) bool { return o.Kind == "second-cluster" })
 		}

@@ -122,6 +122,7 @@ type Drill struct {
 	original        []member
 	members, spares int    // before the faults
 	mayStayTwo      bool   // the operator has chosen that size, so repair may end by offering a third member
+	hasV2Key        bool   // only in a Life
 	token           string // of etcd's user root
 	written         keys   // by the drill
 	backedUp, had   keys   // in the backup; there or on a member after the faults

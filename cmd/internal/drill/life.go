@@ -34,8 +34,7 @@ type Life struct {
 	replaced keys     // what it had before the last restore-v3
 	warnings []string // the codes that check had after the last job
 	ranges   []source // of the recording, after the last job
-	hasV2Key bool
-	said     string // all that the commands of the current job have printed
+	said     string   // all that the commands of the current job have printed
 
 	colleague *colleague // nil before AddColleague
 }

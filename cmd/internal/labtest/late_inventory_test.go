@@ -61,7 +61,7 @@ func TestLabLateInventory(t *testing.T) {
 		"reinstalled": true,
 		"wiped":       true,
 		"owned-by-root+owned-by-root+owned-by-root": true,
-		"reinstalled-and-used":                      false, // both clusters have keys
+		"reinstalled-and-used":                      true,
 		"forced":                                    false, // the other hosts are no longer members
 	} {
 		t.Run(faults, func(t *testing.T) {

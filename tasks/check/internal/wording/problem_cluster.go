@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // clusterProblem returns nil for a problem of another subject.
@@ -59,9 +60,11 @@ func (w Writer) clusterProblem(f *diagnose.Finding) *Text {
 
 func (w Writer) describeOutage(p diagnose.Outage) string {
 	var states groups
-	for _, d := range p.Down {
-		state := w.describeDownWith(d, "") + when(d.NeverServed, "; it has never served, but has counted toward the quorum since it was added")
-		states.add(state, w.LabelOf(d.Member))
+	texts := lists.Map(p.Down, func(d diagnose.Down) string {
+		return w.describeDownWith(d, "") + when(d.NeverServed, "; it has never served, but has counted toward the quorum since it was added")
+	})
+	for i, state := range connect.Share(texts) {
+		states.add(state, w.LabelOf(p.Down[i].Member))
 	}
 	down := strings.Join(states.format("%s (%s)", prose.List), ", ")
 	switch {

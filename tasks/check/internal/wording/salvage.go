@@ -21,11 +21,10 @@ func (w Writer) describeSalvages() (text string) {
 	for _, host := range w.Salvageable {
 		h := w.Host(host)
 		command := "`" + w.Command("salvage", host+":"+h.DataDir, "-o", "salvaged.db") + "`"
-		failure := h.FindNotRead(facts.SalvagedData)
 		if h.Salvage.IsPartial {
 			text += " The data of " + host + " can be salvaged only in part, which you have to decide on: " + command + " says what is lost."
-		} else if failure != nil {
-			text += " The data of " + host + " was not salvaged (" + whyNotRead(*failure) + "). " + command + " tries again, without a time limit."
+		} else if h.FindNotRead(facts.SalvagedData) != nil { // describeNotRead has the reason
+			text += " The data of " + host + " was not salvaged. " + command + " tries again, without a time limit."
 		}
 	}
 	return text

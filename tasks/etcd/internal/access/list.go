@@ -231,12 +231,10 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 	var reasons []string
 	by := map[string][]string{} // endpoints by reason
 	unreached, refused, runs := len(errs) > 0, false, false
-	for _, e := range endpoints {
-		err := errs[e]
-		if err == nil {
-			continue
-		}
-		why := DescribeConnectError(err)
+	failed := lists.Filter(endpoints, func(e string) bool { return errs[e] != nil })
+	texts := connect.Share(lists.Map(failed, func(e string) string { return DescribeConnectError(errs[e]) }))
+	for i, e := range failed {
+		err, why := errs[e], texts[i]
 		reasons = lists.AppendNew(reasons, why)
 		by[why] = append(by[why], e)
 		refused = refused || CredentialsRefused(err)
