@@ -58,8 +58,9 @@ var lateFaults = map[string]func(l *lateLab, host int){
 func TestLabLateInventory(t *testing.T) {
 	l := newLateLab(t)
 	for faults, want := range map[string]bool{
-		"reinstalled": true,
-		"wiped":       true,
+		"reinstalled":  true,
+		"wiped":        true,
+		"unconfigured": false, // nothing on that host shows its old cluster, so init asks for another host
 		"owned-by-root+owned-by-root+owned-by-root": true,
 		"reinstalled-and-used":                      true,
 		"forced":                                    false, // the other hosts are no longer members

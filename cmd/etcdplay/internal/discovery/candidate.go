@@ -47,7 +47,8 @@ var errNoAnswer = errors.New("etcd does not answer")
 // readCandidate asks the etcd of a host. What that does not tell is read from its data.
 func (d *Cluster) readCandidate(ctx context.Context, spec engine.HostSpec, i engine.Installation) candidate {
 	c := candidate{host: spec.Address, notListed: errNoAnswer, use: maybeUsed, keys: -1}
-	if endpoints := listEndpoints(i); i.Running && len(endpoints) > 0 {
+	if i.Running {
+		endpoints := listEndpointsToTry(i)
 		for _, found := range etcd.ListInstances(ctx, d.lookAt(spec, i, endpoints), endpoints) {
 			c.id, c.keys, c.notListed = found.ID, found.Keys, nil
 			c.members = lists.Map(found.Members, func(m memberlist.Member) engine.MemberSpec {

@@ -165,12 +165,17 @@ func listEndpoints(i engine.Installation) (all []string) {
 	return all
 }
 
+// listEndpointsToTry has etcd's default if the settings name no client URL, as after the installation of a package.
+func listEndpointsToTry(i engine.Installation) []string {
+	if endpoints := listEndpoints(i); len(endpoints) > 0 {
+		return endpoints
+	}
+	return []string{etcdflags.DefaultClientURL}
+}
+
 // findMembers asks the member on the first host. If that is down, its data has the members.
 func (d *Cluster) findMembers(ctx context.Context) error {
-	endpoints := listEndpoints(d.installation)
-	if len(endpoints) == 0 { // etcd's default, as after the installation of a package
-		endpoints = []string{etcdflags.DefaultClientURL}
-	}
+	endpoints := listEndpointsToTry(d.installation)
 	c, err := etcd.ListMembers(ctx, d.lookAt(d.first, d.installation, endpoints), endpoints)
 	if err == nil {
 		d.setMembers(c)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/check"
 )
@@ -71,21 +72,28 @@ func (op *Operation) checkAnswers(plan *runs.Plan) error {
 		}
 	}
 	for _, e := range plan.Entries {
-		if e.Role != engine.Confirm || e.Skipped || e.Perhaps || e.Recorded {
-			continue
-		}
-		v, _ := e.Args.GetAttr("typed").Unmark()
-		if v.IsKnown() && !v.IsNull() && !slices.Contains(op.Confirm, v.AsString()) {
-			text := typedAnswerNeeded(e.Address, v.AsString())
-			return exit.Usagef("", "%s. Nothing was done.", engine.Capitalize(text))
+		if typed := findTextToType(e); typed != "" && !slices.Contains(op.Confirm, typed) {
+			return exit.Usagef("", "%s. Nothing was done.", engine.Capitalize(typedAnswerNeeded(e.Address, typed)))
 		}
 	}
 	return nil
 }
 
+// findTextToType returns "" unless the entry is a question that will be asked, and whose typed text is known.
+func findTextToType(e runs.Entry) string {
+	if e.Role != engine.Confirm || e.Skipped || e.Perhaps || e.Recorded {
+		return ""
+	}
+	v, _ := e.Args.GetAttr("typed").Unmark()
+	if !v.IsKnown() || v.IsNull() {
+		return ""
+	}
+	return v.AsString()
+}
+
 // TextToResume returns "" unless Yes is not enough for this plan, and Confirm lacks the text that is. A run that replaces
 // data may have been stopped on purpose, and long after its own confirmation. So only a person resumes it, by naming it or
-// by repeating that confirmation.
+// by giving one of its confirmations.
 func (op *Operation) TextToResume(plan *runs.Plan) string {
 	replacesData := func(e runs.Entry) bool {
 		isOnPath := e.Definition != nil && !e.Skipped && e.Place == engine.InPhase
@@ -94,18 +102,17 @@ func (op *Operation) TextToResume(plan *runs.Plan) string {
 	if !op.IsChosenRun || op.Abort || plan == nil || !slices.ContainsFunc(plan.Entries, replacesData) {
 		return ""
 	}
-	text := "resume " + op.Past.Identity.ID
-	accepted := []string{text}
+	accepted := []string{"resume " + op.Past.Identity.ID}
 	for _, a := range op.Past.Answers {
 		if wasTyped := a.Yes && strings.Contains(a.Answer, " "); wasTyped { // all shipped texts have several words
-			text = a.Answer
-			accepted = append(accepted, text)
+			accepted = append(accepted, a.Answer)
 		}
 	}
+	accepted = append(accepted, lists.Without(lists.Map(plan.Entries, findTextToType), "")...)
 	if slices.ContainsFunc(accepted, func(text string) bool { return slices.Contains(op.Confirm, text) }) {
 		return ""
 	}
-	return text
+	return accepted[len(accepted)-1]
 }
 
 // MayOnlyRead reports whether the playbook has no task that is a change whatever its arguments are.
