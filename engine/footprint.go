@@ -16,6 +16,9 @@ type Footprint struct {
 	Attrs   map[string]conn.Attr // the owners and modes that it gives to folders, by path
 	// Rewrites are the files that it may write if the plan cannot observe it. Their content is then unknown.
 	Rewrites []string
+	// AsOwner permits folders of etcd's user below other folders of that user. It promises that the task changes them
+	// only by the file operations of its host, and by commands with conn.Command.Trusts.
+	AsOwner bool
 }
 
 // FootprintOf returns the footprint of a task that changes these files. Paths that are empty, as

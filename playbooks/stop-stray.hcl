@@ -78,7 +78,7 @@ phase "keep" {
   # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
   # parent of the data directory that way.
   task "directory" "own_above_data" {
-    when  = task.above_data[target.name].owner == "etcd"
+    when  = task.above_data[target.name].of_package
     path  = local.above
     mode  = "0755"
     owner = "root"

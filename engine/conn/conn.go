@@ -196,6 +196,10 @@ type Command struct {
 	Dir   string            // working directory; empty means "/"
 	Stdin []byte
 
+	// Trusts has paths that the program relies on, such as its own, or those of AboveFolders. If a directory on the way
+	// to one of them belongs to another user, root over SSH runs the program as that user, in the directory /.
+	Trusts []string
+
 	// Unaffected says that the answer to a Query does not depend on the files and units that a
 	// plan may change, so that it is also made in a plan that has changed some.
 	Unaffected bool

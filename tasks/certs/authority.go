@@ -35,8 +35,8 @@ func authorityType() *engine.Type {
 			return nil
 		},
 		Observe: observeAuthority, Plan: planAuthority,
-		Footprint: func(_ context.Context, _ engine.Look, _ authorityArgs, s authorityState) engine.Footprint {
-			return engine.FootprintOf(s.File)
+		Footprint: func(ctx context.Context, l engine.Look, _ authorityArgs, s authorityState) engine.Footprint {
+			return plans.LinkingFootprint(ctx, l, s.File)
 		},
 		Apply: applyAuthority,
 		Settle: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityState) (engine.Settlement, authorityResults, error) {

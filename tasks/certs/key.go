@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"strconv"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -57,10 +59,11 @@ func (s *keyStore) usesOpenSSL(a x509.PublicKeyAlgorithm) bool {
 // create makes a key in a new file, which only its owner can read.
 func (s *keyStore) create(ctx context.Context, h engine.Hands, file string, kind signing.KeyKind) (*pki.HostKey, error) {
 	var err error
-	switch q := (createRequest{file, kind}); {
+	switch q := (createRequest{File: file, Kind: kind}); {
 	case s.host.Name() == localhost:
 		_, err = createOnHost(ctx, "", q)
 	case !s.usesOpenSSL(kind.Algorithm):
+		q.Workplace = owner.Workplace{Dir: path.Dir(path.Dir(file)), User: h.Cluster.User}
 		if err = s.findTool(ctx); err == nil {
 			err = s.tool.Do(ctx, h.Host, h.Progress, createVerb, q, &struct{}{})
 		}
@@ -128,13 +131,17 @@ func Verbs() []onhost.Verb {
 }
 
 type createRequest struct {
-	File string          `json:"file"`
-	Kind signing.KeyKind `json:"kind"`
+	File      string          `json:"file"`
+	Kind      signing.KeyKind `json:"kind"`
+	Workplace owner.Workplace `json:"workplace,omitzero"`
 }
 
 func createOnHost(_ context.Context, root onhost.Root, q createRequest) (none struct{}, err error) {
 	key, err := q.Kind.Generate()
 	if err != nil {
+		return none, err
+	}
+	if err := q.Workplace.Enter(); err != nil {
 		return none, err
 	}
 	if err := os.Remove(root.Path(q.File)); err != nil && !errors.Is(err, fs.ErrNotExist) {

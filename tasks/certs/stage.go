@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/account"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -39,8 +40,8 @@ task "certificate_stage" "staged" {
 }`,
 		Effect: engine.Change, Where: engine.OnHost, KeepsMembers: true, Timeout: 10 * time.Minute, Usual: engine.Usual{Seconds: 0.5, Unsure: true},
 		Purpose: engine.IssuesCertificates, ReachOf: reachOfStage, Check: checkStage, Observe: observeStage, Plan: planStage,
-		Footprint: func(_ context.Context, _ engine.Look, _ stageArgs, s stageState) engine.Footprint {
-			return engine.FootprintOf(s.Files...)
+		Footprint: func(ctx context.Context, l engine.Look, _ stageArgs, s stageState) engine.Footprint {
+			return plans.LinkingFootprint(ctx, l, s.Files...)
 		},
 		Apply: applyStage,
 		// Staging again replaces what an attempt has left.

@@ -7,13 +7,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // footprint is for a new member, whose edits are known only once it is added: they are in the files
 // that have settings of etcd. A host without such files gets those of its model.
 func footprint(ctx context.Context, l engine.Look, a args, s state) engine.Footprint {
 	if s.needed() {
-		return engine.Footprint{} // the diffs have the files
+		return plans.OwnerFootprint() // the diffs have the files
 	}
 	c, err := etcdunit.ReadConfiguration(ctx, l.Host, a.unit(l.Cluster), l.Cluster.Dropin)
 	if err != nil {
@@ -30,7 +31,7 @@ func footprint(ctx context.Context, l engine.Look, a args, s state) engine.Footp
 	}
 	files = slices.DeleteFunc(files, func(f etcdunit.File) bool { return f.Packaged })
 	rewrites := append(pathsOf(files), "/etc/systemd/system/"+a.unit(l.Cluster)+".d/"+dropinOf(l.Cluster))
-	found := engine.FootprintOf(pathsOf(slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings }))...)
+	found := plans.OwnerFootprint(pathsOf(slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings }))...)
 	found.Rewrites = rewrites
 	return found
 }

@@ -53,6 +53,9 @@ func Undo() *engine.Type {
 		Doc: "Puts back the files that etcd_configure with keep = true has changed in this run, with all their attributes. " +
 			"A file that it created is removed. The unit itself is not restarted.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.35},
+		Footprint: func(context.Context, engine.Look, undoArgs, undoState) engine.Footprint {
+			return plans.OwnerFootprint()
+		},
 		Observe: observeUndo, Plan: planUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
 	})
 }

@@ -178,7 +178,7 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 	}
 	progress.Allow(h.Look, 2*s.Source) // it is read and written
 	h.Say("copying the data")
-	r, err := h.Host.Run(ctx, conn.Command{Argv: argv, Env: map[string]string{"ETCDCTL_API": "2"}})
+	r, err := h.Host.Run(ctx, conn.Command{Argv: argv, Env: map[string]string{"ETCDCTL_API": "2"}, Trusts: []string{s.Etcdctl}})
 	if err != nil {
 		return backupResults{}, err
 	}

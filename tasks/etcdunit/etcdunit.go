@@ -149,7 +149,7 @@ func (s Start) Version(ctx context.Context, r conn.Reader, named *string) (versi
 	} else if isLauncher {
 		return "", ask + " is a script or a launcher, which could start the member, so it is not asked for its version", nil
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{ask, "--version"}, Env: askingEnv(s.Env), Fixed: true})
+	result, err := r.Query(ctx, conn.Command{Argv: []string{ask, "--version"}, Env: askingEnv(s.Env), Trusts: []string{ask}, Fixed: true})
 	if err != nil {
 		return "", "", err
 	}
@@ -172,7 +172,8 @@ func (s Start) Refuses(ctx context.Context, r conn.Reader, settings []string) (w
 	if isLauncher, err := s.isLauncher(ctx, r, program); isLauncher {
 		return "", err
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: append([]string{program, "--version"}, settings...), Env: askingEnv(s.Env)})
+	argv := append([]string{program, "--version"}, settings...)
+	result, err := r.Query(ctx, conn.Command{Argv: argv, Env: askingEnv(s.Env), Trusts: []string{program}})
 	if err != nil || result.ExitCode == 0 {
 		return "", err
 	}

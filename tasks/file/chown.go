@@ -118,7 +118,7 @@ func planChown(p engine.Planning, a chownArgs, s chownState) (engine.Planned, ch
 }
 
 func footprintOfChown(_ context.Context, _ engine.Look, a chownArgs, _ chownState) engine.Footprint {
-	f := engine.FootprintOf(a.Path)
+	f := plans.OwnerFootprint(a.Path)
 	if a.Path != "" {
 		f.Attrs = map[string]conn.Attr{a.Path: {Owner: a.Owner, Group: ptr.Or(a.Group, "")}}
 	}

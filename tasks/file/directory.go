@@ -107,7 +107,7 @@ func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine
 }
 
 // footprintOfDirectory has no folder for a directory that exists: its attributes are set from inside.
-func footprintOfDirectory(_ context.Context, _ engine.Look, a directoryArgs, s directoryState) (f engine.Footprint) {
+func footprintOfDirectory(_ context.Context, l engine.Look, a directoryArgs, s directoryState) (f engine.Footprint) {
 	dir := s.path(a)
 	if dir == "" {
 		return f
@@ -115,6 +115,7 @@ func footprintOfDirectory(_ context.Context, _ engine.Look, a directoryArgs, s d
 	if s.Looked && !s.Exists {
 		f.Folders = []string{dir}
 	}
+	f.AsOwner = ptr.Or(a.Owner, "") == l.Cluster.User
 	f.Attrs = map[string]conn.Attr{dir: {Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}}
 	return f
 }
@@ -154,7 +155,7 @@ func applyDirectory(ctx context.Context, h engine.Hands, a directoryArgs, s dire
 func (a directoryArgs) createLike(ctx context.Context, h engine.Hands, dir, oldDir string, attr conn.Attr) error {
 	staging := dir + ".etcdplay.new"
 	if oldDir == "" { // so its parents may be missing
-		if err := h.Host.Mkdir(ctx, staging, conn.Attr{}); err != nil {
+		if err := h.Host.Mkdir(ctx, staging, conn.Attr{Owner: attr.Owner}); err != nil {
 			return err
 		}
 	}

@@ -141,7 +141,9 @@ func sameID(list, have, want string) bool {
 
 // atPath returns the Footprint of a type that changes the one file that its arguments name.
 func atPath[A, S any](path func(A) string) func(context.Context, engine.Look, A, S) engine.Footprint {
-	return func(_ context.Context, _ engine.Look, a A, _ S) engine.Footprint { return engine.FootprintOf(path(a)) }
+	return func(_ context.Context, _ engine.Look, a A, _ S) engine.Footprint {
+		return plans.OwnerFootprint(path(a))
+	}
 }
 
 // guardTarget checks that a file can be put at p, whose state is s.

@@ -144,7 +144,7 @@ func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveR
 }
 
 func footprintOfMove(_ context.Context, _ engine.Look, a moveArgs, s moveState) engine.Footprint {
-	return engine.FootprintOf(a.paths(s.Inside))
+	return plans.OwnerFootprint(a.paths(s.Inside))
 }
 
 // findLossOfMove finds later writes, and v2 keys of which the move takes the last copy. Even a cluster that serves may

@@ -3,6 +3,7 @@ package file
 import (
 	"context"
 	"fmt"
+	"path"
 	"sync"
 	"time"
 
@@ -36,6 +37,7 @@ type statResults struct {
 	Mount     bool   `play:"mount" doc:"Whether it is a mount point, which cannot be renamed."`
 	Modified  string `play:"modified" doc:"When its content was last changed, by the host's clock, such as \"2026-11-22T09:55:00Z\"; empty if the path does not exist."`
 	Owner     string `play:"owner" doc:"The name of its owner, or the uid if it has no name; empty if the path does not exist."`
+	OfPackage bool   `play:"of_package" doc:"Whether it is a directory as etcd's packages leave it: it belongs to the system account etcd, and its parent does not."`
 	Group     string `play:"group" doc:"The name of its group, or the gid if it has no name; empty if the path does not exist."`
 	Mode      string `play:"mode" doc:"Its permission bits as four octal digits, such as \"0640\"; empty if the path does not exist."`
 	Size      int64  `play:"size" doc:"The size of the file in bytes; 0 if the path does not exist."`
@@ -43,9 +45,10 @@ type statResults struct {
 
 type statState struct {
 	pathState
-	Free     uint64    `json:"free"`
-	Modified time.Time `json:"modified"`
-	Followed bool      `json:"followed,omitempty"` // the path is a link, and the other fields describe what it leads to
+	Free      uint64    `json:"free"`
+	Modified  time.Time `json:"modified"`
+	OfPackage bool      `json:"of_package,omitempty"`
+	Followed  bool      `json:"followed,omitempty"` // the path is a link, and the other fields describe what it leads to
 }
 
 func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, err error) {
@@ -61,11 +64,26 @@ func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, e
 		return s, err
 	}
 	s.Modified = i.MTime
+	s.OfPackage = s.Mode.IsDir() && s.Owner == packageAccount && isTopOfAccount(ctx, l.Host, a.Path)
 	return s, noSpace
+}
+
+// packageAccount is the user that etcd's packages create.
+const packageAccount = "etcd"
+
+// isTopOfAccount is false for a directory of packageAccount in another one, and for the home directory of a person.
+func isTopOfAccount(ctx context.Context, r conn.Reader, dir string) bool {
+	real, err := conn.Resolve(ctx, r, dir)
+	if err != nil {
+		return false
+	}
+	parent, err := r.Stat(ctx, path.Dir(real))
+	return err == nil && parent.Owner != packageAccount && conn.FindHome(ctx, r, packageAccount, real) == ""
 }
 
 func reportStat(_ statArgs, s statState) statResults {
 	r := statResults{Exists: s.Exists, FreeBytes: s.Free, IsDir: s.Mode.IsDir(), Link: s.Followed || s.IsLink(), Mount: s.Mount, Owner: s.Owner, Size: s.Size}
+	r.OfPackage = s.OfPackage
 	if s.Exists {
 		r.Group = s.Group
 		r.Mode = fmt.Sprintf("%04o", chmodBits(s.Mode))
@@ -94,7 +112,7 @@ func modelStat(host string, a statArgs, w *world.World) (statResults, []string, 
 	case world.Absent:
 		return statResults{}, []string{"free_bytes"}, true
 	case world.Dir:
-		return statResults{Exists: true, IsDir: true}, []string{"free_bytes", "group", "mode", "modified", "owner", "size"}, true
+		return statResults{Exists: true, IsDir: true}, []string{"free_bytes", "group", "mode", "modified", "of_package", "owner", "size"}, true
 	case world.File:
 		unknown := []string{"free_bytes", "group", "mode", "modified", "owner"}
 		if content == nil {

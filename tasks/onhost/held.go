@@ -25,7 +25,7 @@ import (
 const holdScript = `
 umask 077
 t=$(mktemp "$1/.etcdplay.XXXXXXXXXX") || exit 2
-chmod 0700 "$t" && exec 8>"$t" 9<"$t"
+chmod 0711 "$t" && exec 8>"$t" 9<"$t"
 r=$?
 rm -f -- "$t"
 [ "$r" = 0 ] || exit 2

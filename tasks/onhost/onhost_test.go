@@ -134,7 +134,7 @@ func TestElsewhere(t *testing.T) {
 		t.Errorf("got %+v, %v; want %s", r, err, tool.path)
 	}
 	info, err := os.Stat(tool.path)
-	if err != nil || info.Mode().Perm() != 0o700 || info.Size() != sent {
+	if err != nil || info.Mode().Perm() != 0o711 || info.Size() != sent {
 		t.Errorf("installed: %v, %v, and told of %d bytes", info, err, sent)
 	}
 	sent = 0

@@ -23,7 +23,7 @@ import (
 //
 // On this machine, and on a sandbox's hosts, it is the running file itself. To any other
 // host the file is sent, or one beside it that is built for the host: see programFor. Do installs it permanently in etcdplay's own directory, once per
-// version: /var/lib/etcdplay/bin/SHA256/etcdplay with mode 0700; below /opt/etcdplay-on-host
+// version: /var/lib/etcdplay/bin/SHA256/etcdplay, in directories with mode 0700; below /opt/etcdplay-on-host
 // if /var/lib is mounted with noexec; or below the home directory of a login that is not root. Ask must not change anything: it uses the
 // installed file if there is one, else one that lasts as long as the connection: see held.go.
 type Tool struct {
@@ -298,7 +298,7 @@ func (t *Tool) Install(ctx context.Context, h conn.Host, progress func(done, tot
 		}
 	}
 	err = h.WriteFile(ctx, t.path, conn.File{
-		Content: f, Size: info.Size(), SHA256: t.send.sum, Attr: attr,
+		Content: f, Size: info.Size(), SHA256: t.send.sum, Attr: conn.Attr{Mode: 0o711}, // a verb may start it again: see owner.Workplace
 		Progress: func(n int64) { progress(n, info.Size()) },
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -78,7 +79,7 @@ var tools = []string{"etcdctl", "etcdutl"}
 // etcdVersion is a shell function that prints the version of the etcd in a file. It does not run
 // a script, which may do more than that. In a sandbox, a script takes etcd's place. On other
 // processors than amd64, 3.4 says nothing without ETCD_UNSUPPORTED_ARCH.
-const etcdVersion = `
+var etcdVersion = hostshell.Owner + `
 r=$SANDBOX_ROOT
 case $(uname -m) in
 aarch64 | arm64) export ETCD_UNSUPPORTED_ARCH=arm64 ;;
@@ -89,14 +90,15 @@ version() {
   [ -f "$1" ] && [ -x "$1" ] || return 0
   [ "$r" ] || ! is_script "$1" || return 0
   [ "$r" ] || ! head -c 4096 "$1" | grep -qI . || return 0 # a shell also runs a text without #!
-  timeout 20 "$1" --version 2>/dev/null </dev/null | sed -n 's/^etcd Version: *//p'
+  find_owner "$1"
+  timeout 20 $as_owner "$1" --version 2>/dev/null </dev/null | sed -n 's/^etcd Version: *//p'
 }
 `
 
 // observeScript prints what is known of the program $1 and of the processes of the unit with the
 // main process $2, one value a line. $3 is the PATH for a program without a slash. If $4 is not
 // empty, it runs no program for its version.
-const observeScript = etcdVersion + `
+var observeScript = etcdVersion + `
 say() { printf '%s\t%s\n' "$1" "$2"; }
 [ -z "$4" ] || version() { :; }
 p=$1

@@ -26,7 +26,7 @@ rm -rf ".$2.new" && cp -a ".$1" ".$2.new" && mv -T ".$2.new" ".$2"
 // switchScript checks that the program $2 is etcd $1, and puts items in place. Each has seven
 // words: the fields Old, Path, Link, File and Kept, the name to keep Path under, and whether File
 // was sent.
-const switchScript = etcdVersion + `
+var switchScript = etcdVersion + `
 each() {
   action=$1
   shift

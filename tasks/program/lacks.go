@@ -34,7 +34,7 @@ func (k lacks) any() bool { return k.Account || k.Unit || k.Binary }
 
 // binaryScript prints what is known of the binary $1. If that is not a path, it is looked for in $2, and then
 // as any file in the directory $3.
-const binaryScript = etcdVersion + `
+var binaryScript = etcdVersion + `
 say() { printf '%s\t%s\n' "$1" "$2"; }
 p=$1
 case $p in */*) ;; *) [ "$r" ] || p=$(PATH=$2 command -v "$1") || p=$3/$1 ;; esac

@@ -131,7 +131,7 @@ func (p pkg) warn() []engine.Detail {
 // packageScript installs the package $2 in version $3 with the tool $1. The rest is the version
 // of etcd, the path of etcd, and pairs of a program and the name to keep it under. What the package
 // does not replace is not kept.
-const packageScript = etcdVersion + `
+var packageScript = etcdVersion + `
 tool=$1 package=$2 wanted=$3 installed=$4 etcd=$5 program=$6
 shift 6
 each() {

@@ -69,7 +69,7 @@ type spot struct {
 
 // spotsScript prints what is at each of its arguments but the first, and the room in its directory,
 // or in the nearest one that exists. The first is a program whose version is known.
-const spotsScript = etcdVersion + `
+var spotsScript = etcdVersion + `
 program=$1 me=$(id -u)
 shift
 for f do

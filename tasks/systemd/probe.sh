@@ -45,7 +45,7 @@ make_directory() {
 	[ ! -d "$1" ] || return 0
 	make_directory "$(dirname "$1")"
 	note directory - "$1"
-	mkdir -m 755 "$1"
+	beside "$1" mkdir -m 755 "$1"
 }
 
 name_kept() { kept=${1%/*}/.${1##*/}.etcdplay-probe; }
@@ -56,7 +56,7 @@ keep_file() { # SUM FILE
 	name_kept "$2"
 	if [ -e "$2" ]; then
 		note changed "$1" "$2"
-		ln -f "$2" "$kept"
+		beside "$2" ln -f "$2" "$kept" || give_up 3 "the user who owns a directory above ${2#"$root"} cannot keep that file"
 	else
 		note created "$1" "$2"
 	fi
@@ -66,8 +66,8 @@ keep_file() { # SUM FILE
 provide_database() { # DATA
 	make_directory "$1"
 	note attributes "$(stat -Lc %u:%g/%a "$1")" "$1"
-	[ "$user" = - ] || chown "$user" "$1/"
-	chmod 700 "$1/"
+	[ "$user" = - ] || beside "$1" chown "$user" "$1/"
+	beside "$1" chmod 700 "$1/"
 	[ -e "$1/fixtures" ] || note fixtures "$user" "$1/fixtures"
 	for directory in "$1/member" "$1/member/snap"; do
 		if [ ! -e "$directory" ]; then
@@ -120,6 +120,11 @@ begin() {
 has_sum() { [ -f "$2" ] && [ "$(sha256sum <"$2")" = "$1  -" ]; }
 is_placeholder() { [ -f "$1" ] && printf '%s\n' "$placeholder" | sha256sum | { read -r sum _ && has_sum "$sum" "$1"; }; }
 
+put_back_attributes() { # OWNER/MODE DIRECTORY
+	[ "$(stat -Lc %u:%g/%a "$2")" != "$1" ] || return 0
+	beside "$2" chown "${1%/*}" "$2/" && beside "$2" chmod "${1#*/}" "$2/"
+}
+
 # undo leaves alone what somebody else has changed since. It can be repeated.
 undo() { # KIND DETAIL PATH
 	user=$2
@@ -127,14 +132,14 @@ undo() { # KIND DETAIL PATH
 	lock) [ -z "$is_held" ] || [ ! -e "$3" ] || flock -w 20 "$3" true ;;
 	changed)
 		name_kept "$3"
-		if [ -e "$kept" ] && [ ! "$kept" -ef "$3" ] && has_sum "$2" "$3"; then mv -f "$kept" "$3"; else rm -f "$kept"; fi
+		if [ -e "$kept" ] && [ ! "$kept" -ef "$3" ] && has_sum "$2" "$3"; then beside "$3" mv -f "$kept" "$3"; else beside "$3" rm -f "$kept"; fi
 		;;
-	created) ! has_sum "$2" "$3" || rm "$3" ;;
+	created) ! has_sum "$2" "$3" || beside "$3" rm "$3" ;;
 	placeholder) ! is_placeholder "$3" || as_user rm "$3" ;;
 	emptied) ! is_placeholder "$3" || as_user truncate -s 0 "$3" ;;
 	fixtures) [ -z "$is_held" ] || as_user rm -rf "$3" ;; # the certificates of auto-tls
 	directory) as_user rmdir "$3" 2>/dev/null || true ;;
-	attributes) [ -z "$is_ours" ] || [ ! -d "$3" ] || { chown "${2%/*}" "$3/" && chmod "${2#*/}" "$3/"; } ;;
+	attributes) [ -z "$is_ours" ] || [ ! -d "$3" ] || put_back_attributes "$2" "$3" ;;
 	esac
 }
 

@@ -131,7 +131,7 @@ func stopIfPresent(ctx context.Context, h engine.Hands) error {
 // runProbeScript returns what a verb of probe.sh prints.
 func runProbeScript(ctx context.Context, h engine.Hands, verb string, args ...string) (string, error) {
 	const impossible = 3
-	argv := []string{"sh", "-c", hostshell.Sync + probeScript, "sh", verb, probeRecord(h.Cluster.Unit), probeFlag(h.Cluster.Unit)}
+	argv := []string{"sh", "-c", hostshell.Sync + hostshell.Owner + probeScript, "sh", verb, probeRecord(h.Cluster.Unit), probeFlag(h.Cluster.Unit)}
 	r, err := h.Host.Run(ctx, conn.Command{Argv: append(argv, args...)})
 	complaint := strings.TrimSpace(string(r.Stderr))
 	switch {

@@ -3,12 +3,12 @@ package labtest
 import (
 	"fmt"
 	"os"
-	"path/filepath"
+	"strings"
 	"testing"
 )
 
-// TestLabOwnedTree has program, settings and data in one tree that belongs to etcd's user. The plans
-// of replace, configure and restore name the folder and the cure, and after that all three work.
+// TestLabOwnedTree has binary, settings and data in one tree that belongs to etcd's user. Replace, configure, restore
+// and its undo work there, and leave the tree to that user. A directory of a third user is refused.
 func TestLabOwnedTree(t *testing.T) {
 	l, inventory := relocatedLab(t, `mkdir -p /srv/etcd/bin /srv/etcd/conf /srv/etcd/data && mv /var/lib/etcd /srv/etcd/data/default.etcd && cp /opt/etcd/etcd /srv/etcd/bin
 sed -i -e 's|/usr/local/bin/etcd|/srv/etcd/bin/etcd|' -e '/--data-dir=/d' -e '/--snapshot-count=/d' /etc/systemd/system/etcd.service
@@ -17,21 +17,32 @@ printf 'ETCD_DATA_DIR=/srv/etcd/data/default.etcd\nETCD_SNAPSHOT_COUNT=50000\n' 
 	layout := *l.installation
 	layout.DataDir = "/srv/etcd/data/default.etcd"
 	l.installation = &layout
-	snapshot := filepath.Join(l.files, "early.db")
-	l.etcdctl(1, "snapshot", "save", snapshot)
-	const cure = "chown root /srv/etcd"
-	l.refuses(3, cure, "configure", "-i", inventory, "--var", "set=snapshot-count=20000")
-	l.refuses(3, cure, "restore-v3", "-i", inventory, "--var", "snapshot="+snapshot, "--var", "even_if_healthy=true")
 	l.wreck(2)
-	l.refuses(3, cure, "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
-	for host := 1; host <= 3; host++ {
-		l.shell(host, cure)
+	l.shell(2, "chown nobody /srv/etcd /srv/etcd/data")
+	for _, cure := range []string{"chown root /srv/etcd ", "chown root /srv/etcd/data"} {
+		l.refuses(3, cure, "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
 	}
+	l.shell(2, "chown etcd /srv/etcd /srv/etcd/data")
 	l.replaceConfigureRestore(inventory, func() {})
+	_, restore, _ := strings.Cut(strings.TrimSpace(l.shell(1, "ls -d /srv/etcd/data/*.before-*")), ".before-")
+	l.etcdplay(0, "run", "undo-restore", "--yes", "-i", inventory, "--var", "run="+restore)
+	if got := l.etcdctl(1, "get", "greeting", "--print-value-only"); got != "late\n" {
+		t.Errorf("after the undo: got the greeting %q, want that of the old cluster", got)
+	}
+	l.etcdctl(1, "put", "greeting", "hello")
+	l.whole(1, 2, 3)
+	l.wreck(2)
+	l.wreck(3)
+	l.etcdplay(0, "repair", "--yes", "-i", inventory, "--confirm", "lose 0 revisions")
+	l.whole(1, 2, 3)
+	ca, key := l.createCertificate("ca", "lab CA", "-days", "3650")
+	inventory = l.initialize("core")
+	l.etcdplay(0, "run", "enable-tls", "--yes", "-i", inventory, "--var", "ca_file="+ca, "--var", "ca_key_file="+key, "--var", "directory=/srv/etcd/tls/own")
+	l.etcdplay(0, "run", "renew-certificates", "--yes", "-i", inventory, "--var", "ca_file="+ca, "--var", "ca_key_file="+key)
+	l.prints(2, "find /srv/etcd -type d ! -user etcd", "")
 	l.prints(2, "stat -c %U /srv/etcd/data/default.etcd/member/snap/db; grep COUNT /srv/etcd/conf/etcd.conf", "etcd\nETCD_SNAPSHOT_COUNT=20000\n")
 
 	// The folder of a scheduled backup belongs to its user, and a backup by hand is stored there too.
-	inventory = l.initialize("core")
 	text, err := os.ReadFile(inventory)
 	if err != nil {
 		t.Fatal(err)

@@ -25,7 +25,8 @@ func newAttacked(t *testing.T) attackedFolder {
 	}
 	a := attackedFolder{home: filepath.Join(t.TempDir(), "home"), victim: filepath.Join(t.TempDir(), "victim")}
 	for _, dir := range []string{a.home, a.victim} {
-		if err := os.Mkdir(dir, 0o755); err != nil {
+		above := filepath.Dir(dir) // that user must be able to reach both
+		if err := errors.Join(os.Mkdir(dir, 0o755), os.Chmod(above, 0o755), os.Chmod(filepath.Dir(above), 0o755)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -43,6 +44,9 @@ func (a attackedFolder) checkVictim(t *testing.T) {
 	info, err := os.Lstat(file)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if dir, err := os.Stat(a.victim); err != nil || dir.Sys().(*syscall.Stat_t).Uid != 0 {
+		t.Errorf("the victim no longer belongs to root: %v", err)
 	}
 	entries, err := os.ReadDir(a.victim)
 	if err != nil {
@@ -97,7 +101,7 @@ func TestSwappedFolder(t *testing.T) {
 		name := fmt.Sprint("f", i)
 		errs := map[string]error{
 			"write":   h.WriteFile(t.Context(), filepath.Join(dir, name), newFile([]byte("x"), nil)),
-			"mkdir":   h.Mkdir(t.Context(), filepath.Join(dir, name), conn.Attr{Owner: "nobody"}),
+			"mkdir":   h.Mkdir(t.Context(), filepath.Join(dir, name), conn.Attr{Owner: "daemon"}),
 			"setattr": h.SetAttr(t.Context(), filepath.Join(dir, "file"), conn.Attr{Mode: 0o666, Owner: "nobody"}, true),
 			"remove":  h.Remove(t.Context(), filepath.Join(dir, "file"), true),
 			"rename":  h.Rename(t.Context(), filepath.Join(dir, "file"), filepath.Join(dir, "moved")),
@@ -109,6 +113,68 @@ func TestSwappedFolder(t *testing.T) {
 		}
 	}
 	a.checkVictim(t)
+}
+
+// TestSwappedOwnFolder works in a folder that belongs to the user who swaps it. That is done, but only there.
+func TestSwappedOwnFolder(t *testing.T) {
+	a := newAttacked(t)
+	h := open(t, startServer(t).config())
+	dir, away := filepath.Join(a.home, "dir"), filepath.Join(a.home, "away")
+	file, own := filepath.Join(dir, "file"), conn.Attr{Mode: 0o777, Owner: "nobody"}
+	changeAll := func() error {
+		touch := conn.Command{Argv: []string{"touch", filepath.Join(dir, "touched")}, Trusts: conn.AboveFolders(file)}
+		_, err := h.Run(t.Context(), touch)
+		return errors.Join(err,
+			h.WriteFile(t.Context(), file, newFile([]byte("x"), nil)),
+			h.SetAttr(t.Context(), file, own, true),
+			h.Rename(t.Context(), file, file+".moved"),
+			h.Remove(t.Context(), file+".moved", true),
+			h.Mkdir(t.Context(), filepath.Join(dir, "new", "below"), own),
+			h.Mkdir(t.Context(), dir, own),
+		)
+	}
+	if err := errors.Join(h.Mkdir(t.Context(), dir, own), changeAll()); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"touched", "new"} {
+		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Sys().(*syscall.Stat_t).Uid != 65534 {
+			t.Errorf("%s does not belong to the owner of the folder: %v", name, err)
+		}
+	}
+	if err := errors.Join(os.Rename(dir, away), os.Symlink(a.victim, dir)); err != nil {
+		t.Fatal(err)
+	}
+	if changeAll() == nil {
+		t.Error("changes through a link to root's folder were done")
+	}
+	a.checkVictim(t)
+	stop := repeatUntilStopped(func() {
+		os.Remove(dir)
+		os.Rename(away, dir)
+		os.Rename(dir, away)
+		os.Symlink(a.victim, dir)
+	})
+	defer stop()
+	for range 10 {
+		_ = changeAll() // some are done, and some are refused
+	}
+	a.checkVictim(t)
+}
+
+// TestProgramOfAnotherUser finds the owner also behind root's link.
+func TestProgramOfAnotherUser(t *testing.T) {
+	a := newAttacked(t)
+	h := open(t, startServer(t).config())
+	program, link := filepath.Join(a.home, "id"), filepath.Join(a.victim, "id")
+	if err := errors.Join(os.Symlink("/usr/bin/id", program), os.Symlink(program, link)); err != nil {
+		t.Fatal(err)
+	}
+	for program, want := range map[string]string{program: "65534\n", link: "65534\n", "/usr/bin/id": "0\n"} {
+		got, err := h.Query(t.Context(), conn.Command{Argv: []string{program, "-u"}, Trusts: []string{program}})
+		if err != nil || string(got.Stdout) != want {
+			t.Errorf("%s runs as %q, want %q: %v %s", program, got.Stdout, want, err, got.Stderr)
+		}
+	}
 }
 
 // TestSwappedFile writes files whose folder belongs to another user, who swaps

@@ -40,6 +40,11 @@ func commandWords(c conn.Command) ([]string, error) {
 	return all, checkWords(all)
 }
 
+// checkProgram returns the lines that find the program, and the user that it runs as.
+func checkProgram(c conn.Command, words []string) string {
+	return "found " + quote(append([]string{words[0], c.Argv[0]}, c.Trusts...)...) + "\n"
+}
+
 // stdinPayload returns the stdin of a program as a payload, or nil if it is empty.
 func stdinPayload(stdin []byte) *payload {
 	if len(stdin) == 0 {
@@ -60,7 +65,7 @@ func (h *Host) queryLimited(ctx context.Context, c conn.Command, limit int) (con
 		return conn.Result{}, h.wrapError("query", "", err)
 	}
 	script := "keep=" + strconv.Itoa(limit+1) + "\n" +
-		"found " + quote(args[0], c.Argv[0]) + "\nquery " + quote(append([]string{strconv.Itoa(len(c.Stdin))}, args...)...)
+		checkProgram(c, args) + "query " + quote(append([]string{strconv.Itoa(len(c.Stdin))}, args...)...)
 	for attempt := 0; ; attempt++ {
 		a, err := h.runScript(ctx, script, stdinPayload(c.Stdin), limit+64)
 		switch {
@@ -92,7 +97,7 @@ func (h *Host) Run(ctx context.Context, c conn.Command) (conn.Result, error) {
 				in = `"$R/` + id + `.in"`
 				take = "take " + strconv.Itoa(len(c.Stdin)) + " " + in + "\n"
 			}
-			return "found " + quote(args[0], c.Argv[0]) + "\n" + take +
+			return checkProgram(c, args) + take +
 				"op " + op + " run " + in + " " + quote(args...)
 		},
 		payload:   func() *payload { return stdinPayload(c.Stdin) },

@@ -316,10 +316,19 @@ makedir() {
 		p=${p%/*}
 		p=${p:-/}
 	done
-	enter "$p"
 	rest=${1#"$p"}
 	rest=${rest#/}
-	[ -z "$rest" ] || safe "${p%/}/x"
+	enter "$p"
+	if [ -n "$rest" ]; then
+		safe "${p%/}/x"
+		# In another user's directory, root could not work in a directory of its own.
+		[ -z "$tree_owner" ] || [ "$3" = "$tree_owner" ] || [ "$(id -u -- "$3" 2>/dev/null)" = "$tree_owner" ] ||
+			die unsafe "a directory above $1 belongs to another user than root"
+	elif [ "$2$3$4" != 0 ] && [ "$1" != / ]; then
+		enter "${1%/*}/"
+		safe "${1%/*}"
+		descend "${1##*/}"
+	fi
 	set -- "$1" "$2" "$3" "$4" .
 	while [ -n "$rest" ]; do
 		c=${rest%%/*}
@@ -329,7 +338,8 @@ makedir() {
 		[ -n "$rest" ] || m=700
 		mkdir -m "$m" -- "./$c" || exit 120
 		made=1
-		cd -P -- "./$c" || exit 122
+		descend "$c" 122
+		[ -z "$rest" ] || [ -z "$tree_owner" ] || chown -- "$tree_owner" . || exit 122
 		set -- "$@" "$above.."
 		above=$above../
 	done
@@ -339,6 +349,15 @@ makedir() {
 	shift 4
 	sync "$@"
 	exit
+}
+
+# descend NAME [STATUS]: enters a directory in the working directory, unless a link has taken its place.
+descend() {
+	here=${PWD%/}/$1
+	cd -P -- "./$1" || exit "${2:-120}"
+	[ "$PWD" != "$here" ] || return 0
+	printf 'unsafe: %s was swapped\n' "$here" >&2
+	exit "${2:-121}"
 }
 
 # attributes FILE MODE USER GROUP: sets them. With a MODE, FILE must not be a symbolic link.

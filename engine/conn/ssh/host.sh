@@ -51,12 +51,13 @@ nothing() {
 
 missing() { printf '%s: No such file or directory\n' "$1" >&2; }
 
-# safe FOLDER [FILE]…: fails for root if another user could have replaced the working
-# directory. Every folder above it, by its path as written and by its physical path,
-# must belong to root, and others must not be able to write to it, unless it has the
-# sticky bit. Sets $seen to USER:GROUP:MODE of each FILE.
+# safe FOLDER [FILE]…: fails for root if another user could have led it into a working
+# directory that is not that user's own. Every folder above it, by its path as written and
+# by its physical path, must belong to the owner of the working directory, or else belong
+# to root and be closed to writes by others, or have the sticky bit. Sets $seen to
+# USER:GROUP:MODE of each FILE, and $tree_owner if such a folder is not root's.
 safe() {
-	written=$1 higher='' seen=''
+	written=$1 higher='' seen='' tree_owner=''
 	shift
 	n=$#
 	[ "$me" != 0 ] || for p in "$written" "$PWD"; do
@@ -77,7 +78,11 @@ safe() {
 		fi
 		a=${s##*:} g=${s#*:}
 		g=${g%%:*}
-		[ "${s%%:*}" = 0 ] || die unsafe "a directory above $written belongs to another user than root"
+		if [ "${s%%:*}" != 0 ]; then
+			[ -n "$tree_owner" ] || tree_owner=$(stat -c %u .) || exit 120
+			[ "${s%%:*}" = "$tree_owner" ] || die unsafe "a directory above $written belongs to another user than root"
+			continue
+		fi
 		case $a in [1357]???) continue ;; esac
 		case $a in *[2367]) die unsafe "a directory above $written may be written by everybody" ;; esac
 		case $a in *[2367]?) [ "$g" = 0 ] || die unsafe "a directory above $written may be written by a group" ;; esac
@@ -357,7 +362,8 @@ notes() {
 
 # Programs.
 
-# found FOLDER PROGRAM: fails if there is no such program, as seen from the folder.
+# found FOLDER PROGRAM [TRUSTED]…: fails if there is no such program, as seen from the folder.
+# Sets $as_owner for the paths that the program trusts.
 found() {
 	enter "$1"
 	case $2 in
@@ -369,6 +375,11 @@ found() {
 		;;
 	esac
 	cd /
+	shift 2
+	as_owner=
+	for p; do
+		[ -n "$as_owner" ] || find_owner "$p"
+	done
 }
 
 # program FOLDER ASSIGNMENT… PROGRAM ARGUMENT…: becomes that program, in a new session.
@@ -376,7 +387,7 @@ program() {
 	cd -- "$1" || exit 126
 	shift
 	umask 022
-	exec 3<&- setsid /usr/bin/env -i "$@"
+	exec 3<&- setsid $as_owner /usr/bin/env -i "$@"
 }
 
 # take SIZE FILE: reads SIZE bytes from the connection into FILE.

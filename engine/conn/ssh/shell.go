@@ -62,7 +62,7 @@ const chunkSize = 256 << 10
 // have a quoted text with a line that begins with a tab or with #.
 var shellScript = sync.OnceValue(func() string {
 	var b strings.Builder
-	for line := range strings.Lines(hostshell.Sync + hostshell.Attributes + hostScript + filesScript + loopScript) {
+	for line := range strings.Lines(hostshell.Sync + hostshell.Attributes + hostshell.Owner + hostScript + filesScript + loopScript) {
 		if line = strings.TrimLeft(line, "\t"); !strings.HasPrefix(line, "#") && line != "\n" {
 			b.WriteString(line)
 		}

@@ -20,8 +20,8 @@ func TestTrips(t *testing.T) {
 	if err := h.Connect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := w.Sent.Load(); got > 5 { // the script of the shell, in pieces without an answer between them
-		t.Errorf("connecting sent %d times, want at most 5", got)
+	if got := w.Sent.Load(); got > 6 { // the script of the shell, in pieces without an answer between them
+		t.Errorf("connecting sent %d times, want at most 6", got)
 	}
 	dir := t.TempDir()
 	text := "[Service]\nEnvironment=A='b c'\n"

@@ -20,6 +20,12 @@ import (
 // hostFolder is a folder of a host, by its path without symbolic links.
 type hostFolder struct{ host, path string }
 
+// plannedAttr is what the tasks so far give to a folder. Each rule takes the better case of what perhaps runs.
+type plannedAttr struct {
+	conn.Attr
+	perhaps bool
+}
+
 // planFolders refuses a change in a folder in which the connection would refuse it: see conn.WhyUnsafe.
 // What cannot be read here is left to the run.
 func (w *planWalk) planFolders(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, state engine.State) error {
@@ -42,8 +48,8 @@ func (w *planWalk) planFolders(ctx context.Context, t *engine.Task, e *Entry, s 
 	for _, d := range diffs {
 		footprint.Folders = append(footprint.Folders, engine.FootprintOf(d.Path).Folders...)
 	}
-	unsafe := w.checkFolders(ctx, host, footprint.Folders)
-	w.noteAttrs(ctx, host.Reader, footprint.Attrs)
+	unsafe := w.checkFolders(ctx, host, footprint)
+	w.noteAttrs(ctx, host.Reader, footprint.Attrs, e.Perhaps)
 	if len(unsafe) == 0 || !isRoot(ctx, host.Reader) {
 		return nil
 	}
@@ -68,22 +74,46 @@ func (w *planWalk) listRewrites(ctx context.Context, t *engine.Task, e *Entry, s
 
 // checkFolders returns each unsafe folder above these, as it is after the changes
 // that are planned so far.
-func (w *planWalk) checkFolders(ctx context.Context, host planReader, folders []string) (unsafe []unsafeFolder) {
+func (w *planWalk) checkFolders(ctx context.Context, host planReader, footprint engine.Footprint) (unsafe []unsafeFolder) {
 	var seen []string
-	for _, folder := range slices.Compact(folders) {
+	for _, folder := range slices.Compact(footprint.Folders) {
 		for _, above := range foldersAbove(ctx, host.Reader, folder) {
 			info, known := w.plannedFolder(host, above)
 			why, cure := conn.WhyUnsafe(info)
 			if !known || why == "" || slices.Contains(seen, above.Path) {
 				continue
 			}
+			isInOwnTree := footprint.AsOwner && info.Owner == w.program.Cluster.User && w.findOwner(ctx, host, folder) == info.Owner
+			if isInOwnTree && info.Owner != "root" {
+				continue
+			}
 			seen = append(seen, above.Path)
 			unsafe = append(unsafe, unsafeFolder{
-				host: host.Name(), path: above.Path, below: folder, why: why, cure: cure, home: findHome(ctx, host.Reader, info.Owner, above.Path),
+				host: host.Name(), path: above.Path, below: folder, why: why, cure: cure, home: conn.FindHome(ctx, host.Reader, info.Owner, above.Path),
 			})
 		}
 	}
 	return unsafe
+}
+
+// findOwner returns the owner of a folder, or else of the nearest one above that exists; "" if there is none.
+func (w *planWalk) findOwner(ctx context.Context, host planReader, folder string) string {
+	real, err := conn.Resolve(ctx, host.Reader, folder)
+	if err != nil {
+		return ""
+	}
+	all := conn.GlancesTo(real)
+	conn.LookAt(ctx, host.Reader, all...)
+	for _, g := range slices.Backward(all) {
+		planned := w.attrs[hostFolder{host.Name(), g.Path}]
+		if planned.Owner != "" && !planned.perhaps {
+			return planned.Owner
+		}
+		if g.Err == nil {
+			return g.Info.Owner
+		}
+	}
+	return ""
 }
 
 // foldersAbove reads all that is above a folder, by its path as written and by its real one.
@@ -122,7 +152,7 @@ func (w *planWalk) plannedFolder(host planReader, g *conn.Glance) (info conn.Inf
 }
 
 // noteAttrs notes the owners and modes that a task gives to folders.
-func (w *planWalk) noteAttrs(ctx context.Context, r conn.Reader, attrs map[string]conn.Attr) {
+func (w *planWalk) noteAttrs(ctx context.Context, r conn.Reader, attrs map[string]conn.Attr, perhaps bool) {
 	for folder, attr := range attrs {
 		real, err := conn.Resolve(ctx, r, folder)
 		if err != nil {
@@ -130,7 +160,8 @@ func (w *planWalk) noteAttrs(ctx context.Context, r conn.Reader, attrs map[strin
 		}
 		key := hostFolder{r.Name(), real}
 		before := w.attrs[key]
-		w.attrs[key] = conn.Attr{Owner: cmp.Or(attr.Owner, before.Owner), Group: cmp.Or(attr.Group, before.Group), Mode: cmp.Or(attr.Mode, before.Mode)}
+		attr = conn.Attr{Owner: cmp.Or(attr.Owner, before.Owner), Group: cmp.Or(attr.Group, before.Group), Mode: cmp.Or(attr.Mode, before.Mode)}
+		w.attrs[key] = plannedAttr{attr, perhaps}
 	}
 }
 

@@ -58,9 +58,9 @@ type planner struct {
 	resumed   *pastRun       // nil for a new run
 	past      *history.State // empty for a new run
 
-	attrs    map[hostFolder]conn.Attr // that the planned changes give to folders
-	unsafe   *folderRefusal           // nil unless a task has an unsafe folder
-	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
+	attrs    map[hostFolder]plannedAttr // that the planned changes give to folders
+	unsafe   *folderRefusal             // nil unless a task has an unsafe folder
+	dataRead map[string]bool            // the hosts of which planDataOwner has read whose data they have
 
 	survey   func(context.Context, engine.SilencePolicy) // reads the cluster anew
 	quiet    time.Time                                   // when that was called last; see engine.Look.Quiet
@@ -120,7 +120,7 @@ func newPlanner(p *engine.Program, env Env) *planner {
 		plan:  &Plan{Program: p, Identity: env.Identity},
 		world: &world.World{Hosts: map[string]*world.Host{}},
 		hosts: map[string]conn.Reader{}, observed: map[string]observation{},
-		attrs: map[hostFolder]conn.Attr{}, dataRead: map[string]bool{},
+		attrs: map[hostFolder]plannedAttr{}, dataRead: map[string]bool{},
 	}
 }
 

@@ -1,14 +1,10 @@
 package planner
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -75,22 +71,4 @@ func describeFolders(all []unsafeFolder) (checks []world.Check) {
 		})
 	}
 	return checks
-}
-
-// firstPersonID is the lowest user ID that distributions give to a person. A package's account has a lower one.
-const firstPersonID = 1000
-
-// findHome returns the home directory of a folder's owner, if that is a person, and the folder is that directory or in it.
-func findHome(ctx context.Context, r conn.Reader, owner, folder string) string {
-	said, err := r.Query(ctx, conn.Command{Argv: []string{"getent", "passwd", owner}, Unaffected: true})
-	fields := strings.Split(string(said.Stdout), ":") // name, password, ID, group, comment, home, shell
-	if err != nil || len(fields) < 7 {
-		return ""
-	}
-	id, _ := strconv.Atoi(fields[2]) // zero counts as a system account
-	home := strings.TrimSuffix(fields[5], "/")
-	if id < firstPersonID || home == "" || !strings.HasPrefix(folder+"/", home+"/") {
-		return ""
-	}
-	return home
 }

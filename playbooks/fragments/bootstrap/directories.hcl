@@ -6,7 +6,7 @@ locals { continues = anytrue([for r in task.earlier_attempt : r.own]) }
 # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
 # parent of the data directory that way.
 task "directory" "own_above_data" {
-  when  = task.above_data[target.name].owner == "etcd"
+  when  = task.above_data[target.name].of_package
   path  = dirname(cluster.data_dir)
   mode  = "0755"
   owner = "root"

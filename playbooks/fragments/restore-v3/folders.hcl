@@ -18,7 +18,7 @@ locals {
 # parent of the data directory that way; a new host may not have it yet.
 task "directory" "own_above_data" {
   on_all = local.reachable
-  when   = !task.above_data[target.name].exists || task.above_data[target.name].owner == "etcd"
+  when   = !task.above_data[target.name].exists || task.above_data[target.name].of_package
   path   = local.above
   mode   = "0755"
   owner  = "root"

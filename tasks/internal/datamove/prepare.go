@@ -32,7 +32,7 @@ func Prepare() *engine.Type {
 		Check: checkPrepare, Observe: observePrepare, Plan: planPrepare, Guard: guardPrepare, Apply: applyPrepare,
 		Settle: settlePrepare, Verify: verifyPrepare, Advance: advancePrepare,
 		Footprint: func(_ context.Context, _ engine.Look, a prepareArgs, _ prepareState) engine.Footprint {
-			return engine.FootprintOf(memberIn(a.To))
+			return plans.OwnerFootprint(memberIn(a.To))
 		},
 	})
 }

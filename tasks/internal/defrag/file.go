@@ -28,7 +28,7 @@ func File() *engine.Type {
 		Usual: engine.Usual{Seconds: 0.5, PerGiB: 12},
 		Check: checkFile, Observe: observeFile, Plan: planFile, Guard: guardFile, Apply: applyFile, Settle: settleFile,
 		Footprint: func(_ context.Context, _ engine.Look, a fileArgs, _ fileState) engine.Footprint {
-			return engine.FootprintOf(a.Path)
+			return plans.OwnerFootprint(a.Path)
 		},
 	})
 }

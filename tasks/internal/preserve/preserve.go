@@ -19,10 +19,11 @@ import (
 //go:embed preserve.sh
 var script string
 
-// run calls a function of the script, and returns what it prints.
-func run(ctx context.Context, h conn.Host, stdin, function string, args ...string) (string, error) {
+// run calls a function of the script, and returns what it prints. If one of the files that it uses by their paths is
+// below another user's directory, it runs as that user.
+func run(ctx context.Context, h conn.Host, uses []string, stdin, function string, args ...string) (string, error) {
 	argv := []string{"/bin/sh", "-c", hostshell.Sync + hostshell.Attributes + script, "sh", function}
-	result, err := h.Run(ctx, conn.Command{Argv: append(argv, args...), Stdin: []byte(stdin)})
+	result, err := h.Run(ctx, conn.Command{Argv: append(argv, args...), Stdin: []byte(stdin), Trusts: conn.AboveFolders(uses...)})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(prose.LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
 	}
@@ -32,21 +33,21 @@ func run(ctx context.Context, h conn.Host, stdin, function string, args ...strin
 // Keep gives the original of a file a second name, which stays when the file is replaced. It reports false, and does
 // nothing, unless that is possible and the file is a regular one with this content.
 func Keep(ctx context.Context, h conn.Host, file, content, as string) (bool, error) {
-	said, err := run(ctx, h, conn.HashText(content), "keep", file, as)
+	said, err := run(ctx, h, []string{as}, conn.HashText(content), "keep", file, as)
 	return said == "placed", err
 }
 
 // PutBack replaces a file by its kept original, which also stays where it is. It reports false, and does nothing, if
 // the original is missing or has other content, or if it lacks an ACL that the file has, as the copies of releases do.
 func PutBack(ctx context.Context, h conn.Host, original, content, file string) (bool, error) {
-	said, err := run(ctx, h, conn.HashText(content), "put_back", original, file)
+	said, err := run(ctx, h, []string{original, file}, conn.HashText(content), "put_back", original, file)
 	return said == "placed", err
 }
 
 // SaveAll replaces the private directory dir by one with copies of the files, named by their indexes. It fails if a
 // replacement of one of the files could not keep its ACL or its label. A file that cannot be copied is left out.
 func SaveAll(ctx context.Context, h conn.Host, dir string, files []string) error {
-	_, err := run(ctx, h, "", "save_all", append([]string{dir}, files...)...)
+	_, err := run(ctx, h, []string{dir}, "", "save_all", append([]string{dir}, files...)...)
 	return err
 }
 
@@ -80,7 +81,7 @@ func (d Directory) Inherit(ctx context.Context, h conn.Host) (old Old, err error
 	if conn.IsLocalhost(h) && !d.WithContent { // only a member's data has content
 		return d.inheritLocally(ctx, h)
 	}
-	said, err := run(ctx, h, "", "inherit", d.Path, d.Old, d.Final, fmt.Sprint(d.WithContent))
+	said, err := run(ctx, h, []string{d.Path}, "", "inherit", d.Path, d.Old, d.Final, fmt.Sprint(d.WithContent))
 	if err != nil || said == "" {
 		return old, err
 	}
@@ -93,6 +94,6 @@ func (d Directory) Inherit(ctx context.Context, h conn.Host) (old Old, err error
 
 // TryDirectory fails if a new directory beside dir could not get the ACL and the label of dir. It leaves nothing behind.
 func TryDirectory(ctx context.Context, h conn.Host, dir string) error {
-	_, err := run(ctx, h, "", "try_directory", dir)
+	_, err := run(ctx, h, []string{dir}, "", "try_directory", dir)
 	return err
 }

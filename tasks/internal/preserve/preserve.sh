@@ -7,6 +7,9 @@ umask 077
 
 has_content() { [ -f "$1" ] && [ ! -L "$1" ] && [ "$(sha256sum <"$1")" = "$(cat)  -" ]; }
 
+# can_own FILE: fails if a copy could not get the file's owner.
+can_own() { [ -O / ] || [ -O "$1" ]; }
+
 # copy_file FROM TO: makes a copy with the same owner and attributes.
 copy_file() {
 	cp -PT --preserve=ownership "$1" "$2" && copy_attributes "$1" "$2" && sync "$2"
@@ -21,7 +24,7 @@ keep() { # FILE AS
 
 put_back() { # ORIGINAL FILE
 	has_content "$root$1" || return 0
-	[ ! -L "$root$2" ] || return 0
+	[ ! -L "$root$2" ] && [ -w "$root${2%/*}/" ] || return 0
 	check_acl "$root$2" "$root$1" 2>/dev/null || return 0
 	work=$root${2%/*}/.${2##*/}.etcdplay-original
 	rm -rf "$work"
@@ -43,7 +46,7 @@ save_all() { # DIRECTORY FILE…
 	shift
 	index=0
 	for file; do
-		if [ -f "$root$file" ] && [ ! -L "$root$file" ]; then
+		if [ -f "$root$file" ] && [ ! -L "$root$file" ] && can_own "$root$file"; then
 			copy_file "$root$file" "$index" 2>/dev/null || {
 				rm -f "$index"
 				try_file "$root$file" # only the file system of the copies may be the cause

@@ -58,9 +58,10 @@ func Resolve(ctx context.Context, r conn.Reader, file string) (string, error) {
 }
 
 // RunScript runs a script that changes the host. Paths in it begin with a dot, since the root of a
-// sandbox's host is its working directory.
+// sandbox's host is its working directory. args must have the files that it changes: see conn.AboveFolders.
 func RunScript(ctx context.Context, h conn.Host, stdin []byte, script string, args ...string) error {
-	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-ec", hostshell.Sync + script, "sh"}, args...), Stdin: stdin})
+	argv := append([]string{"/bin/sh", "-ec", hostshell.Sync + script, "sh"}, args...)
+	result, err := h.Run(ctx, conn.Command{Argv: argv, Stdin: stdin, Trusts: conn.AboveFolders(args...)})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(prose.LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
 	}
@@ -102,17 +103,24 @@ func GiveRights(ctx context.Context, h conn.Host, file string, first conn.Attr) 
 	return RunScript(ctx, h, nil, hostshell.Attributes+extrasScript, file, file+NewEnding)
 }
 
-// MakeFolders creates the missing folders above the files, so that everybody can enter them.
+// MakeFolders creates the missing folders above the files, so that everybody can enter them. In another user's folder,
+// where root makes none of its own, they belong to that user.
 func MakeFolders(ctx context.Context, h conn.Host, files ...string) error {
 	var made []string
 	for _, file := range files {
 		above := conn.GlancesTo(path.Dir(file))
 		conn.LookAt(ctx, h, above...)
+		var owner string // of the last folder that exists
 		for _, g := range above {
+			owner = cmp.Or(g.Info.Owner, owner)
 			if !errors.Is(g.Err, fs.ErrNotExist) || slices.Contains(made, g.Path) {
 				continue
 			}
-			if err := h.Mkdir(ctx, g.Path, conn.Attr{Mode: 0o755}); err != nil {
+			err := h.Mkdir(ctx, g.Path, conn.Attr{Mode: 0o755})
+			if errors.Is(err, conn.ErrUnsafe) {
+				err = h.Mkdir(ctx, g.Path, conn.Attr{Mode: 0o755, Owner: owner})
+			}
+			if err != nil {
 				return err
 			}
 			made = append(made, g.Path)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,6 +27,7 @@ import (
 type Step struct {
 	Command string       // a line of a script
 	locally func() error // the same change on localhost
+	files   []string
 }
 
 // Steps is changes in their order.
@@ -36,7 +38,7 @@ func (s *Steps) add(locally func() error, command string, files ...string) {
 	for _, file := range files {
 		command += " " + quote("."+file)
 	}
-	*s = append(*s, Step{command, locally})
+	*s = append(*s, Step{command, locally, files})
 }
 
 // addForEach appends a step that does the same to each file.
@@ -161,7 +163,7 @@ func PlanWayBack(files []string, seen map[string]pki.File, run string) (s Steps)
 func (s Steps) Run(ctx context.Context, h conn.Host) error {
 	if !conn.IsLocalhost(h) {
 		commands := lists.Map(s, func(step Step) string { return step.Command })
-		return RunScript(ctx, h, nil, "umask 022\n"+strings.Join(commands, "\n"))
+		return RunScript(ctx, h, nil, "umask 022\n"+strings.Join(commands, "\n"), s.listFiles()...)
 	}
 	for _, step := range s {
 		if err := step.locally(); err != nil {
@@ -169,6 +171,12 @@ func (s Steps) Run(ctx context.Context, h conn.Host) error {
 		}
 	}
 	return nil
+}
+
+// listFiles returns the files of the steps, without those in the folder of a switch.
+func (s Steps) listFiles() []string {
+	all := lists.Union(lists.FlatMap(s, func(step Step) []string { return step.files }))
+	return slices.DeleteFunc(all, func(file string) bool { return strings.Contains(file, switchEnding+"/") })
 }
 
 // Switch puts in use what is staged for these files, and keeps the old ones.

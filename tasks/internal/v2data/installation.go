@@ -42,7 +42,8 @@ func FindEtcdctl(ctx context.Context, r conn.Reader, named *string) (Etcdctl, er
 		} else if err != nil {
 			return found, err
 		}
-		help, err := r.Query(ctx, conn.Command{Argv: []string{p, "backup", "--help"}, Env: map[string]string{"ETCDCTL_API": "2"}})
+		ask := conn.Command{Argv: []string{p, "backup", "--help"}, Env: map[string]string{"ETCDCTL_API": "2"}, Trusts: []string{p}}
+		help, err := r.Query(ctx, ask)
 		if err != nil {
 			return found, err
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
@@ -352,7 +353,8 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 			return provenance.Marker{}, err
 		}
 	}
-	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !a.memberOnly(h.Cluster) && !consumes
+	needsVerb := a.memberOnly(h.Cluster) || consumes || (s.Parent.Owner != "root" && s.Parent.Owner == h.Cluster.User && t.Fits() == nil)
+	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !needsVerb
 	if !own {
 		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 			return provenance.Marker{}, engine.Definite(err)
@@ -366,8 +368,9 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 	}
 	q.LastRevision = ptr.Or(a.LastRevision, 0)
 	q.Checked = want.Size >= memo.Large && snapfile.FindChecked(ctx, h.Look, a.Snapshot, a.SkipHashCheck) != nil
+	q.Workplace = owner.Workplace{Dir: path.Dir(a.DataDir), User: h.Cluster.User}
 	if a.memberOnly(h.Cluster) {
-		q.MemberTo = staging
+		q.MemberTo, q.Workplace.Dir = staging, path.Dir(h.Cluster.DataDir)
 	}
 	var made provenance.Marker
 	if consumes {
@@ -458,6 +461,7 @@ type restoreRequest struct {
 	Checked       bool              `json:"checked,omitempty"` // the snapshot is known to be intact
 	ServerVersion string            `json:"server_version"`
 	LastRevision  int64             `json:"last_revision"`
+	Workplace     owner.Workplace   `json:"workplace,omitzero"`
 }
 
 // log returns the directory in which the log is created.

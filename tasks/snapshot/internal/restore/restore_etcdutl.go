@@ -43,7 +43,7 @@ func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (
 		argv = append(argv, "--bump-revision", strconv.FormatInt(q.Marker.RevisionBump, 10), "--mark-compacted")
 	}
 	run := func(argv ...string) error {
-		_, err := runProgram(ctx, argv, h.Host.Run)
+		_, err := runProgram(ctx, conn.Command{Argv: argv, Trusts: []string{q.Workplace.Dir}}, h.Host.Run)
 		return err
 	}
 	if q.Marker.WALDir != "" {
@@ -74,7 +74,7 @@ func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (
 
 // checkWithEtcdutl checks every page with the host's etcdutl, and sets the revision.
 func checkWithEtcdutl(ctx context.Context, m *provenance.Marker, r conn.Reader, q restoreRequest) error {
-	out, err := runProgram(ctx, []string{"etcdutl", "snapshot", "status", q.Marker.Snapshot, "-w", "json"}, r.Query)
+	out, err := runProgram(ctx, conn.Command{Argv: []string{"etcdutl", "snapshot", "status", q.Marker.Snapshot, "-w", "json"}}, r.Query)
 	if err != nil {
 		return err
 	}
@@ -94,10 +94,10 @@ func checkWithEtcdutl(ctx context.Context, m *provenance.Marker, r conn.Reader, 
 
 // runProgram returns the output of a program. If the program fails, the error is an
 // *onhost.Error.
-func runProgram(ctx context.Context, argv []string, run func(context.Context, conn.Command) (conn.Result, error)) ([]byte, error) {
-	res, err := run(ctx, conn.Command{Argv: argv})
+func runProgram(ctx context.Context, c conn.Command, run func(context.Context, conn.Command) (conn.Result, error)) ([]byte, error) {
+	res, err := run(ctx, c)
 	if err == nil && res.ExitCode != 0 {
-		err = &onhost.Error{Text: fmt.Sprintf("%s exited with code %d: %s", strings.Join(argv[:min(3, len(argv))], " "), res.ExitCode, etcdlog.FailureIn(res.Stderr))}
+		err = &onhost.Error{Text: fmt.Sprintf("%s exited with code %d: %s", strings.Join(c.Argv[:min(3, len(c.Argv))], " "), res.ExitCode, etcdlog.FailureIn(res.Stderr))}
 	}
 	return res.Stdout, err
 }

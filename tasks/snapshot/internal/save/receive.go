@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/heavy"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
@@ -28,10 +29,11 @@ import (
 
 // saveRequest is the request of the verb snapshot-save. The answer is the Record.
 type saveRequest struct {
-	Source source `json:"source"`
-	Path   string `json:"path"`
-	Run    string `json:"run"`
-	V2Keys int    `json:"v2_keys,omitempty"` // for the record
+	Source    source          `json:"source"`
+	Path      string          `json:"path"`
+	Run       string          `json:"run"`
+	V2Keys    int             `json:"v2_keys,omitempty"` // for the record
+	Workplace owner.Workplace `json:"workplace,omitzero"`
 	// Patience is how long the member may send nothing; zero means any time.
 	Patience time.Duration `json:"patience,omitempty"`
 	// LineTrial is the time after which a slow transfer begins again, compressed; zero means never.

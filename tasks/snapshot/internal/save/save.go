@@ -225,6 +225,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 		}
 		save = func(ctx context.Context, q saveRequest) (r snaprecord.Record, err error) {
 			defer snapfile.WatchGrowth(ctx, h.Look, q.partPath(), 0)()
+			q.Workplace = snapfile.FindWorkplace(h.Cluster, a.Path)
 			err = t.Do(ctx, h.Host, h.Progress, "snapshot-save", q, &r)
 			return r, snapfile.DefiniteIfAnswered(err)
 		}

@@ -25,6 +25,9 @@ func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (snaprecor
 	if err := q.Source.readFiles(root); err != nil {
 		return snaprecord.Record{}, err
 	}
+	if err := q.Workplace.Enter(); err != nil {
+		return snaprecord.Record{}, err
+	}
 	return saveSnapshot(ctx, root, q, q.Source.dialFromHost, func(int64, int64) {}, readPages)
 }
 

@@ -8,9 +8,12 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -77,4 +80,13 @@ type StatusRequest struct {
 	User     string `json:"user,omitempty"` // whose login to read
 
 	Checked *dbfile.Contents `json:"checked,omitempty"` // if the file still has this SHA-256, its pages are not checked again
+}
+
+// FindWorkplace returns the directory of a snapshot that is beside the data directory, where a restore keeps its copy.
+// A snapshot elsewhere is the operator's, and is never given to etcd's user.
+func FindWorkplace(c engine.Cluster, snapshot string) owner.Workplace {
+	if !strings.HasPrefix(snapshot, c.DataDir+".") {
+		return owner.Workplace{}
+	}
+	return owner.Workplace{Dir: filepath.Dir(snapshot), User: c.User}
 }

@@ -322,7 +322,7 @@ func footprintOfSwap(_ context.Context, l engine.Look, a swapArgs, _ swapState) 
 	dir := a.dataDir(l.Cluster)
 	data := a.dataPlace(dir)
 	if log, apart := a.logPlace(dir, l.RunID); apart {
-		return engine.FootprintOf(data.live, data.aside, data.restored, log.live)
+		return plans.OwnerFootprint(data.live, data.aside, data.restored, log.live)
 	}
-	return engine.FootprintOf(data.live, data.aside, data.restored)
+	return plans.OwnerFootprint(data.live, data.aside, data.restored)
 }

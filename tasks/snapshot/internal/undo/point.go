@@ -119,7 +119,7 @@ func planPoint(p engine.Planning, _ pointArgs, s pointState) (engine.Planned, po
 }
 
 func footprintOfPoint(_ context.Context, l engine.Look, _ pointArgs, _ pointState) engine.Footprint {
-	return engine.FootprintOf(provenance.PointPath(l.Cluster.DataDir, l.RunID))
+	return plans.OwnerFootprint(provenance.PointPath(l.Cluster.DataDir, l.RunID))
 }
 
 func applyPoint(ctx context.Context, h engine.Hands, a pointArgs, s pointState) (pointResults, error) {

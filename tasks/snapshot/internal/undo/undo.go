@@ -120,7 +120,7 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 
 func footprintOfUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoState) engine.Footprint {
 	s, _ := a.observeHost(ctx, l) // the run reports what cannot be read
-	f := engine.FootprintOf(append([]string{l.Cluster.DataDir, s.own.data.path, s.own.wal.path}, s.Results.Files...)...)
+	f := plans.OwnerFootprint(append([]string{l.Cluster.DataDir, s.own.data.path, s.own.wal.path}, s.Results.Files...)...)
 	f.Rewrites = s.Results.Files
 	return f
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
@@ -76,7 +77,8 @@ type trialRequest struct {
 	Members       int    `json:"members,omitempty"` // how many run on the machine
 	Optional      bool   `json:"optional,omitempty"`
 
-	Checked *dbfile.Contents `json:"checked,omitempty"` // of a snapshot that is known to be intact
+	Workplace owner.Workplace  `json:"workplace,omitzero"`
+	Checked   *dbfile.Contents `json:"checked,omitempty"` // of a snapshot that is known to be intact
 }
 
 // trialData is the data directory of the test, in the scratch directory.
@@ -200,6 +202,9 @@ func sendTrial(ctx context.Context, h engine.Hands, q trialRequest) (r snaprecor
 	}
 	if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 		return r, engine.Definite(err)
+	}
+	if q.Own {
+		q.Workplace = snapfile.FindWorkplace(h.Cluster, q.Snapshot)
 	}
 	q.Members = countMembersOn(ctx, h.Look, t.Host, t.Here)
 	err = t.Do(ctx, h.Host, h.Progress, q.chooseVerb(), q, &r)

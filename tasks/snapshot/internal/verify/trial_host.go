@@ -34,6 +34,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/etcdlog"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -53,6 +54,9 @@ const (
 func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r snaprecord.Trial, err error) {
 	if q.Members > 0 {
 		yield.Begin()
+	}
+	if err := q.Workplace.Enter(q.Snapshot); err != nil {
+		return r, err
 	}
 	f, err := dbfile.Open(ctx, root, q.Snapshot, filepath.Dir(root.Path(q.Scratch)))
 	if err != nil {
@@ -253,6 +257,9 @@ func etcdEnvironment() []string {
 func installedEtcd(ctx context.Context, snapshot string) string {
 	program, err := exec.LookPath("etcd")
 	if err != nil || !etcdbinary.Is(program) { // kubespray's /usr/local/bin/etcd starts the member's container
+		return ""
+	}
+	if !owner.IsRootsOwn(program) {
 		return ""
 	}
 	if snapshot == "" {

@@ -28,6 +28,9 @@ const (
 
 // superviseTrial runs the verb snapshot-trial. If that lacks memory, the error has the code codeMemory.
 func superviseTrial(ctx context.Context, root onhost.Root, q trialRequest) (snaprecord.Trial, error) {
+	if err := q.Workplace.Enter(q.Snapshot); err != nil { // the child would no longer end with this process
+		return snaprecord.Trial{}, err
+	}
 	return watchMemory(yield.Here(), root, q, func() (r snaprecord.Trial, err error) {
 		err = onhost.Here(ctx, trialVerb, q, &r)
 		return r, err
