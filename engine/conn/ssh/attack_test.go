@@ -158,6 +158,9 @@ func TestSwappedOwnFolder(t *testing.T) {
 	for range 10 {
 		_ = changeAll() // some are done, and some are refused
 	}
+	for range 100 { // a rename enters two directories
+		_ = h.Rename(t.Context(), file, file+".moved")
+	}
 	a.checkVictim(t)
 }
 

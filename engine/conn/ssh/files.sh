@@ -425,8 +425,10 @@ move() {
 	enter "$3"
 	safe "$3"
 	exec 7<.
-	enter "$1"
-	[ "$1" = "$3" ] || safe "$1"
+	if [ "$1" != "$3" ]; then
+		enter "$1"
+		safe "$1"
+	fi
 	exists "./$2"
 	f=/proc/self/fd/7/$4
 	[ ! -e "$f" ] && [ ! -L "$f" ] || die exist "$3/$4"
