@@ -197,6 +197,9 @@ func (d resultDrawer) value(name string, ty cty.Type) cty.Value {
 		for _, attribute := range slices.Sorted(maps.Keys(ty.AttributeTypes())) {
 			attributes[attribute] = d.value(attribute, ty.AttributeType(attribute))
 		}
+		if attributes["of_package"] == cty.True { // a package's account, as the old playbook recognized it
+			attributes["owner"] = cty.StringVal("etcd")
+		}
 		return cty.ObjectVal(attributes)
 	}
 	return cty.NullVal(ty)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 )
 
 func TestPlanOfProbes(t *testing.T) {
@@ -90,11 +91,11 @@ func TestProbeScript(t *testing.T) {
 			const list = `find . -printf '%p %m\n' | sort; find . -type f -exec cat {} + | sort`
 			run("mkdir etc run; echo old >etc/env; " + c.before)
 			want, sum := run(list), conn.HashText("probe\n")
-			run(probeScript, "begin", "/etc/record", "/run/flag", "/my data", "", sum, "/etc/env", sum, "/etc/new.d/mask")
+			run(hostshell.Owner+probeScript, "begin", "/etc/record", "/run/flag", "/my data", "", sum, "/etc/env", sum, "/etc/new.d/mask")
 			run("[ -s " + db + " ] && ! flock -n " + db + " true")
 			run("echo probe | tee etc/new.d/mask >etc/tmp; mv etc/tmp etc/env; " + c.meanwhile)
 			for range 2 {
-				run(probeScript, "end", "/etc/record", "/run/flag", "ours")
+				run(hostshell.Owner+probeScript, "end", "/etc/record", "/run/flag", "ours")
 			}
 			run("rm etc/record")
 			if c.meanwhile != "" {
