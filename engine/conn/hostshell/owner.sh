@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # A user who owns a directory can replace everything below it, for example with a link. So root neither runs a program
 # from there, nor lets a program change files there by their paths: the program runs as that user instead.
 
@@ -38,6 +39,7 @@ take_owner() {
 	owner=$(stat -c %u -- "$1/$2")
 	as_owner="chroot --userspec=$owner:$(id -g "$owner" 2>/dev/null || echo 65534) /"
 	step=0
+	# shellcheck disable=SC2016 # the inner shell expands it
 	$as_owner sh -c '[ -x "$0/" ]' "$1" 2>/dev/null || step=$?
 	[ "$step" != 1 ] || owner='' as_owner=''
 }
