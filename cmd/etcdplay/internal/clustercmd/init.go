@@ -219,7 +219,7 @@ func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Addres
 		return nil, err
 	}
 	if etcd.CredentialsRefused(found.NotListed) {
-		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" "+"If the member needs other credentials, see --etcd-user, --cacert, --cert and --key.")
+		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" If the member needs other credentials, see --etcd-user, --cacert, --cert and --key.")
 	}
 	if found.NotListed != nil {
 		ui.Notice("members", "", "No member has answered. The member list was read from the data on "+found.ListedOn+", which may be outdated.")

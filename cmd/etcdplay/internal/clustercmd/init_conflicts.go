@@ -41,5 +41,5 @@ func describeOddDataDir(found map[string]engine.Installation, host string) []str
 		return nil
 	}
 	return []string{fmt.Sprintf("etcd does not run, and its settings name the data directory %s, but the other members use %s. "+
-		"The inventory has the directory of the settings, because the next start uses it. If you correct the settings, correct data_dir too.", own.DataDir, others[0])}
+		"The inventory follows this host's settings. If you correct the settings, correct data_dir too.", own.DataDir, others[0])}
 }

@@ -19,6 +19,8 @@ func choose(own, rival candidate, self engine.MemberSpec) choice {
 	switch {
 	case own.use != neverUsed && rival.use == neverUsed && len(own.members) > 0:
 		return choice{false, "the other cluster has never had a key"}
+	case own.use != neverUsed && !own.hasDefaultIdentity() && rival.notListed != nil:
+		return choice{false, "the other cluster is stopped, and may be what a recovery has left behind"}
 	case listsHost && len(own.members) == 0:
 		return choice{true, "it lists this host"}
 	case listsHost && own.use == neverUsed && rival.use != neverUsed:

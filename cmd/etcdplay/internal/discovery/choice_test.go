@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -30,6 +31,7 @@ func TestChoose(t *testing.T) {
 		"no data":                    {candidate{use: maybeUsed}, candidate{members: all}, true, "has no data"},
 		"the others are the empty":   {candidate{members: packaged, use: used}, candidate{members: all}, false, "the other cluster has never had a key"},
 		"both have keys":             {candidate{members: alone, use: used}, candidate{members: all, use: used}, false, "Cannot determine"},
+		"the other is stopped":       {candidate{members: alone, use: used}, candidate{members: all, use: used, notListed: errors.New("stopped")}, false, "left behind. For the other cluster, run"},
 		"a deliberate empty cluster": {candidate{members: alone}, candidate{members: others, use: used}, false, "`etcdplay init ssh://b`"},
 	} {
 		c.rival.host = "b"

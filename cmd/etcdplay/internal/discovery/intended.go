@@ -106,9 +106,7 @@ func (d *Cluster) findRival(ctx context.Context, own candidate, self engine.Memb
 			continue
 		}
 		c := d.readCandidate(ctx, spec, installation)
-		// A stopped member that a recovery has left behind does not call that recovery into question.
-		isLeftBehind := c.notListed != nil && own.use != neverUsed && !own.hasDefaultIdentity()
-		if len(c.members) == 0 || c.hasDefaultIdentity() || isLeftBehind {
+		if len(c.members) == 0 || c.hasDefaultIdentity() {
 			continue
 		}
 		if best == nil || c.isBetterThan(*best, self) {

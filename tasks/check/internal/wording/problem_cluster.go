@@ -87,6 +87,8 @@ func (w Writer) describeStray(f *diagnose.Finding, p diagnose.StrayEtcd) *Text {
 	const ifUnused = "Find out whether clients use it, and save what they wrote. Then stop it, or take its hosts out of the inventory."
 	cause := fmt.Sprintf("etcd runs on %s, where the cluster has no member.", f.About)
 	switch {
+	case p.WasMember && p.State == diagnose.StrayServes && p.ClusterID != w.Cluster.ID: // either cluster may be the old one
+		cause += " It belongs to the cluster " + p.ClusterID + ", which lists a member of this cluster."
 	case p.WasMember:
 		cause += " It has old data of this cluster, which clients that connect to it may read or change."
 	case p.ClusterID != "":
