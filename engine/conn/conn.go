@@ -119,7 +119,8 @@ type Host interface {
 	WriteFile(ctx context.Context, path string, f File) error
 
 	// Mkdir makes the directory and its missing parents, and sets a on the directory
-	// only. If the directory exists, it just sets a.
+	// only. If the directory exists, it just sets a. Below directories of another user, root
+	// over SSH gives a new directory to that user.
 	Mkdir(ctx context.Context, path string, a Attr) error
 
 	// SetAttr sets mode and owner of path. With recursive it also sets the owner, but not
@@ -196,7 +197,11 @@ type Command struct {
 	Dir   string            // working directory; empty means "/"
 	Stdin []byte
 
-	// Trusts has paths that the program relies on, such as its own, or those of AboveFolders. If a directory on the way
+	// Stdout, if not nil, gets the output of a Query as it arrives and without a limit. The Query is then not
+	// repeated after a lost connection. A connection that cannot do this returns the output in the Result as usual.
+	Stdout io.Writer
+
+	// Trusts has paths that the program relies on, such as its own, or those of FoldersOf. If a directory on the way
 	// to one of them belongs to another user, root over SSH runs the program as that user, in the directory /.
 	Trusts []string
 
@@ -235,6 +240,10 @@ type File struct {
 	// stdin to stdout, and then prints the SHA-256 of its output to stderr. A connection may use it to
 	// send a large file faster.
 	Unpacker []string
+
+	// Original, if not empty, is a file of the host that should have the same content. A connection may
+	// copy that file instead of reading Content, and verifies the copy in the same way.
+	Original string
 }
 
 // Attr is the mode and the owner of a file. A zero field leaves them unchanged. A new

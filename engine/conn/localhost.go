@@ -1,8 +1,8 @@
 package conn
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"syscall"
@@ -12,20 +12,29 @@ import (
 // may lack the GNU tools that other hosts have, so its files have to be handled in Go instead of with commands.
 func IsLocalhost(r Reader) bool { return r.Name() == "localhost" }
 
-// readLocalPiece reads the piece n of a file of this machine.
-func readLocalPiece(ctx context.Context, path string, n int) ([]byte, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
+// localFile is a Stream of this machine.
+type localFile struct {
+	ctx  context.Context
+	file *os.File
+	err  error // of opening it
+}
+
+func openLocalFile(ctx context.Context, path string) localFile {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a FIFO would wait for a writer
-	if err != nil {
-		return nil, err
+	if err == nil {
+		_, err = f.Seek(0, io.SeekStart) // which a FIFO refuses
 	}
-	defer f.Close()
-	data := make([]byte, MaxOutput)
-	length, err := f.ReadAt(data, int64(n)*MaxOutput)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+	return localFile{ctx, f, err}
+}
+
+func (f localFile) Read(b []byte) (int, error) {
+	if err := cmp.Or(f.ctx.Err(), f.err); err != nil {
+		return 0, err
 	}
-	return data[:length], nil
+	return f.file.Read(b)
+}
+
+func (f localFile) Close() error {
+	_ = f.file.Close() // nothing was written, and it may be nil
+	return nil
 }

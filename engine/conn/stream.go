@@ -1,142 +1,196 @@
 package conn
 
 import (
+	"bufio"
 	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"sync/atomic"
 	"time"
-)
 
-// streamAhead is the number of pieces that Stream requests at a time. They take 1 MiB each.
-const streamAhead = 4
-
-// gzip on the host is slower than a fast network. So a stream begins without it.
-const (
-	lineTrial = time.Second // how long a stream waits for pieces before it judges its line
-	slowLine  = 40e6        // bytes a second; gzip does more
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
 )
 
 // Stream reads a regular file of any size on the host of r. It does not notice if the file is
-// replaced meanwhile: the caller compares the checksum. Over a slow line, the host compresses it.
-// Close must be called.
+// replaced meanwhile: the caller compares the checksum. The host compresses the file if that is faster.
+// After a lost connection, the stream continues where it was. Close must be called.
 func Stream(ctx context.Context, r Reader, path string) io.ReadCloser {
-	ctx, cancel := context.WithCancel(ctx)
-	return &stream{ctx: ctx, cancel: cancel, host: r, path: path}
+	if IsLocalhost(r) {
+		return openLocalFile(ctx, path)
+	}
+	return &stream{ctx: ctx, host: r, path: path, method: newMethodChooser()}
 }
 
-// stream reads a file in pieces of MaxOutput bytes, the limit for the output of a command.
+// stream reads a file in a few parts, each with one command: see methodChooser.
 type stream struct {
 	ctx    context.Context
-	cancel context.CancelFunc
 	host   Reader
 	path   string
+	method methodChooser
 
-	next int // the piece to request next
-	come []chan piece
-	have []byte
-	err  error
-
-	waited time.Duration // for pieces
-	isSlow bool          // the line
-	noGzip atomic.Bool   // the host lacks it, or it saves little
+	part    *part // nil between two parts
+	offset  int64 // of the next byte
+	wasLost bool  // the connection, and nothing has arrived since
+	err     error
 }
 
-type piece struct {
-	data []byte
-	err  error
-}
-
-func (s *stream) Read(b []byte) (int, error) {
-	for len(s.have) == 0 && s.err == nil {
-		s.receive()
-	}
-	if len(s.have) == 0 {
-		return 0, s.err
-	}
-	n := copy(b, s.have)
-	s.have = s.have[n:]
-	return n, nil
-}
-
-// receive waits for the next piece. The first one is requested alone, since most files have no more.
-func (s *stream) receive() {
-	for len(s.come) == 0 || s.next > 1 && len(s.come) < streamAhead {
-		c, n, isSlow := make(chan piece, 1), s.next, s.isSlow && !IsLocalhost(s.host)
-		go func() {
-			if isSlow && !s.noGzip.Load() {
-				if data, ok := s.readCompressed(n); ok {
-					c <- piece{data: data}
-					return
-				}
-			}
-			data, err := s.read(n)
-			c <- piece{data, err}
-		}()
-		s.come = append(s.come, c)
-		s.next++
-	}
-	begun := time.Now()
-	p := <-s.come[0]
-	s.come, s.waited = s.come[1:], s.waited+time.Since(begun)
-	received := (s.next - len(s.come)) * MaxOutput
-	s.isSlow = s.isSlow || s.waited >= lineTrial && float64(received) < slowLine*s.waited.Seconds()
-	if s.have, s.err = p.data, p.err; s.err == nil && len(p.data) < MaxOutput {
-		s.err = io.EOF
-	}
-}
-
-// printPiece is a command of the shell.
-const printPiece = `dd if="$SANDBOX_ROOT$1" bs="$2" skip="$3" count=1 iflag=fullblock`
-
-// askPiece runs a script with the arguments of printPiece.
-func (s *stream) askPiece(n int, script string) (Result, error) {
-	return s.host.Query(s.ctx, Command{Argv: []string{"/bin/sh", "-c", script, "sh", s.path, fmt.Sprint(MaxOutput), fmt.Sprint(n)}})
-}
-
-// readCompressed reads a piece through gzip. If that fails, read gets the piece, or the reason.
-func (s *stream) readCompressed(n int) (data []byte, ok bool) {
-	res, err := s.askPiece(n, "{ "+printPiece+" 2>/dev/null || echo failed >&2; } | gzip -1")
-	if err == nil && res.ExitCode == 0 && len(res.Stderr) == 0 {
-		if z, err := gzip.NewReader(bytes.NewReader(res.Stdout)); err == nil {
-			data, err = io.ReadAll(io.LimitReader(z, MaxOutput+1))
-			ok = err == nil && len(data) <= MaxOutput
+func (s *stream) Read(b []byte) (n int, err error) {
+	for n == 0 && s.err == nil && len(b) > 0 {
+		if s.part == nil {
+			s.part = s.request(s.method.next())
+		}
+		n, err = s.part.read(b)
+		s.offset += int64(n)
+		s.wasLost = s.wasLost && n == 0
+		if err != nil {
+			s.err = s.endPart(err)
 		}
 	}
-	if !ok || len(res.Stdout) > MaxOutput/10*9 {
-		s.noGzip.Store(true)
+	if n > 0 {
+		return n, nil
 	}
-	return data, ok
+	return 0, s.err
 }
 
-func (s *stream) read(n int) ([]byte, error) {
-	if IsLocalhost(s.host) {
-		return readLocalPiece(s.ctx, s.path, n)
+// endPart returns nil if another part follows the one that has ended with err.
+func (s *stream) endPart(err error) error {
+	p := s.part
+	s.part = nil
+	p.close()
+	switch {
+	case s.ctx.Err() != nil:
+		return s.ctx.Err()
+	case errors.Is(err, ErrUnreachable) && !s.wasLost:
+		s.wasLost = true
+		return nil
+	case errors.Is(err, ErrUnreachable):
+		return err
+	case err != io.EOF && p.isCompressed: // the host has no compressor, or else a plain part gets the reason
+		s.method.keepPlain()
+		return nil
+	case err != io.EOF:
+		return err
+	case p.length == toEnd || p.received < p.length:
+		return io.EOF
+	case !p.wasBuffered: // else the connection limits the output of a command, so the length stays
+		s.method.note(p.received, p.waited)
 	}
-	res, err := s.askPiece(n, "exec "+printPiece)
-	if err != nil {
-		return nil, err
-	}
-	if res.ExitCode != 0 {
-		if _, err := s.host.Stat(s.ctx, s.path); err != nil {
-			return nil, err
-		}
-		line, _, _ := bytes.Cut(res.Stderr, []byte("\n"))
-		err := fmt.Errorf("on %s: %s", s.host.Name(), bytes.ToValidUTF8(line, []byte("?")))
-		return nil, &fs.PathError{Op: "read", Path: s.path, Err: err}
-	}
-	return res.Stdout, nil
+	return nil
 }
 
 func (s *stream) Close() error {
-	s.cancel()
-	for _, c := range s.come {
-		<-c
+	if s.part != nil {
+		s.part.close()
 	}
-	s.come, s.have, s.err = nil, nil, errors.New("the file is closed")
+	s.part, s.err = nil, errors.New("the file is closed")
 	return nil
+}
+
+// Commands of the shell that print a part. The arguments are the file, the offset, and an operand with the length.
+const (
+	printPart       = `dd if="$SANDBOX_ROOT$1" bs=256K skip="$2" $3 iflag=skip_bytes,count_bytes status=none`
+	printCompressed = `{ ` + printPart + ` || echo failed >&2; } | if command -v zstd >/dev/null; then zstd -1qc; else gzip -1; fi`
+)
+
+const firstByteOfGzip = 0x1f
+
+// part is a range of a file that one command prints.
+type part struct {
+	method
+	pipe    *io.PipeReader
+	content io.Reader // nil before the first byte
+	stop    func()    // ends the command, and waits for it
+	release func()    // of the decompressor
+
+	received    int64
+	waited      time.Duration // for all but the first byte, so that it tells of the link and not of the command's start
+	wasBuffered bool          // the connection has ignored Command.Stdout
+}
+
+func (s *stream) request(m method) *part {
+	script, count := "exec "+printPart, ""
+	if m.isCompressed {
+		script = printCompressed
+	}
+	if m.length != toEnd {
+		count = fmt.Sprint("count=", m.length)
+	}
+	from, to := io.Pipe()
+	c := Command{Argv: []string{"/bin/sh", "-c", script, "sh", s.path, fmt.Sprint(s.offset), count}, Stdout: to}
+	ctx, cancel := context.WithCancel(s.ctx)
+	context.AfterFunc(ctx, func() { from.CloseWithError(ctx.Err()) }) // a write must not outlast the query
+	ended := make(chan struct{})
+	p := &part{method: m, pipe: from, release: func() {}}
+	p.stop = func() {
+		cancel()
+		<-ended
+	}
+	go func() {
+		defer close(ended)
+		res, err := s.host.Query(ctx, c)
+		hasFailed := res.ExitCode != 0 || (m.isCompressed && len(res.Stderr) > 0)
+		switch {
+		case err == nil && hasFailed:
+			err = s.explain(ctx, res)
+		case err == nil && len(res.Stdout) > 0:
+			p.wasBuffered = true
+			_, err = to.Write(res.Stdout)
+		}
+		to.CloseWithError(err)
+	}()
+	return p
+}
+
+// explain returns the error of a command that could not print the file.
+func (s *stream) explain(ctx context.Context, res Result) error {
+	if _, err := s.host.Stat(ctx, s.path); err != nil {
+		return err
+	}
+	line, _, _ := bytes.Cut(res.Stderr, []byte("\n"))
+	err := fmt.Errorf("on %s: %s", s.host.Name(), bytes.ToValidUTF8(line, []byte("?")))
+	return &fs.PathError{Op: "read", Path: s.path, Err: err}
+}
+
+func (p *part) read(b []byte) (int, error) {
+	if p.content == nil {
+		if err := p.awaitContent(); err != nil {
+			return 0, err
+		}
+	}
+	begun := time.Now()
+	n, err := p.content.Read(b)
+	p.received += int64(n)
+	p.waited += time.Since(begun)
+	return n, err
+}
+
+// awaitContent waits for the first byte, which shows the format of a compressed part.
+func (p *part) awaitContent() error {
+	sent := bufio.NewReader(p.pipe)
+	first, err := sent.Peek(1)
+	switch {
+	case err == io.EOF && p.isCompressed:
+		return io.ErrUnexpectedEOF
+	case err != nil:
+		return err
+	case !p.isCompressed:
+		p.content = sent
+		return nil
+	case first[0] == firstByteOfGzip:
+		p.content, err = gzip.NewReader(sent)
+		return err
+	}
+	z, err := zstd.NewReader(sent, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8<<20))
+	if err == nil {
+		p.content, p.release = z, z.Close
+	}
+	return err
+}
+
+func (p *part) close() {
+	p.stop()
+	p.release()
 }

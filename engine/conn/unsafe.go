@@ -31,12 +31,12 @@ func WhyUnsafe(folder Info) (why, cure string) {
 	return "", ""
 }
 
-// AboveFolders returns what a program trusts that changes these files by their paths: see Command.Trusts. Words that
+// FoldersOf returns what a program trusts that changes these files by their paths: see Command.Trusts. Words that
 // are not absolute paths are left out.
-func AboveFolders(files ...string) (trusted []string) {
+func FoldersOf(files ...string) (trusted []string) {
 	for _, file := range files {
-		if above := path.Dir(path.Dir(file)); path.IsAbs(file) && !slices.Contains(trusted, above) {
-			trusted = append(trusted, above)
+		if folder := path.Dir(file); path.IsAbs(file) && !slices.Contains(trusted, folder) {
+			trusted = append(trusted, folder)
 		}
 	}
 	return trusted

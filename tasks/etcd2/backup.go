@@ -188,6 +188,9 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 	if r, err = h.Host.Run(ctx, conn.Command{Argv: []string{"sync"}}); err != nil {
 		return backupResults{}, err
 	}
+	if _, err := h.Host.Stat(ctx, path.Join(a.stagingDir(), "member")); err != nil {
+		return backupResults{}, fmt.Errorf("%s backup has written no copy: %w", s.Etcdctl, err)
+	}
 	m := backupMarker{Run: h.RunID, Member: data.MemberID, WithV3: s.WithV3}
 	if m.Size, m.Files, err = measureDir(ctx, h.Host, a.stagingDir()); err != nil {
 		return backupResults{}, err

@@ -31,7 +31,7 @@ func Upload() *engine.Type {
 	return engine.Define(engine.Spec[uploadArgs, uploadState, uploadResults]{
 		Name: "upload",
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
-			"Over SSH, a large file is compressed in transit. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
+			"The file is read once for all hosts that get it at the same time, and over SSH it is compressed if that is faster. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
 			"A file that etcd reads at startup is validated first, and the old file is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
@@ -246,10 +246,7 @@ func applyUpload(ctx context.Context, h engine.Hands, a uploadArgs, s uploadStat
 	if !r.Changed {
 		return r, nil
 	}
-	content, err := a.openSource(ctx, h.Look)
-	if err != nil {
-		return r, engine.Definite(err)
-	}
+	content := a.joinSource(ctx, h, s)
 	defer content.Close()
 	attr := conn.Attr{Mode: parseMode(a.Mode)}
 	if attr.Mode == 0 && !s.Exists {
@@ -267,12 +264,28 @@ func applyUpload(ctx context.Context, h engine.Hands, a uploadArgs, s uploadStat
 	if s.Bytes < memo.Large {
 		return r, s.start.write(ctx, h, a.Path, f)
 	}
-	f.Unpacker = onhost.Unpacker(ctx, h.Host)
+	if a.isFromHost(h.Host) {
+		f.Original = a.From
+	} else {
+		f.Unpacker = onhost.Unpacker(ctx, h.Host)
+	}
 	if err := s.start.write(ctx, h, a.Path, f); err != nil {
 		return r, err
 	}
 	memo.Put(h.Kept, memo.Stamp(ctx, h.Host, a.Path), memo.SHA256(s.Want)) // the host has just compared it
 	return r, nil
+}
+
+func (a uploadArgs) isFromHost(r conn.Reader) bool {
+	return a.FromHost != nil && *a.FromHost == r.Name()
+}
+
+// joinSource returns the content, which is read once for all targets. A host that has the file shares no reader, since
+// the others would wait for it while it makes a local copy.
+func (a uploadArgs) joinSource(ctx context.Context, h engine.Hands, s uploadState) io.ReadCloser {
+	key := fmt.Sprint(a.describeSource(), s.Want, a.isFromHost(h.Host))
+	open := func(ctx context.Context) (io.ReadCloser, error) { return a.openSource(ctx, h.Look) }
+	return memo.Shared[sharedSources](h.Kept).join(ctx, key, s.Bytes, open)
 }
 
 func (a uploadArgs) openSource(ctx context.Context, l engine.Look) (io.ReadCloser, error) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/klauspost/compress/gzip"
 
@@ -201,5 +202,32 @@ func (p program) compress() ([]byte, error) {
 		})
 	}
 	all.Wait()
-	return slices.Concat(parts[:]...), cmp.Or(errs[:]...)
+	if err := cmp.Or(errs[:]...); err != nil {
+		return nil, err
+	}
+	if mapped, err := keepInFile(parts[:]); err == nil {
+		return mapped, nil
+	}
+	return slices.Concat(parts[:]...), nil
+}
+
+// keepInFile joins the parts in a mapped file without a name. On the heap, they would take so much of a run's memory
+// limit that a large transfer spends most of its time collecting garbage.
+func keepInFile(parts [][]byte) ([]byte, error) {
+	f, err := os.CreateTemp("", ".etcdplay-")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() // the mapping stays
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, err
+	}
+	size := 0
+	for _, part := range parts {
+		if _, err := f.Write(part); err != nil {
+			return nil, err
+		}
+		size += len(part)
+	}
+	return syscall.Mmap(int(f.Fd()), 0, size, syscall.PROT_READ, syscall.MAP_SHARED)
 }

@@ -106,7 +106,7 @@ var errDataInUse = errors.New("etcd has written to the data during the copy")
 // write makes the copy, unless it is complete already. The error may be errDataInUse.
 func (c *dataCopy) write(ctx context.Context, host conn.Host) error {
 	argv := []string{"sh", "-c", hostshell.Sync + copyScript, "sh", c.of.Data, c.of.WAL, c.path, c.stamp}
-	r, err := host.Run(ctx, conn.Command{Argv: argv, Trusts: conn.AboveFolders(c.path)})
+	r, err := host.Run(ctx, conn.Command{Argv: argv})
 	switch {
 	case err != nil:
 		return err

@@ -27,6 +27,10 @@ list_files() {
 }
 
 before=$(list_files)
+if [ -z "$before" ]; then
+	echo "$1 has no database and no WAL that can be read" >&2
+	exit 1
+fi
 failed=
 for file in "$data"/member/snap/db "$data"/member/snap/*.snap "$data"/member/snap/*.snap.db; do
 	[ ! -f "$file" ] || cp -p "$file" partial/snap/ || failed=yes

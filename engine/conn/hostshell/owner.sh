@@ -3,9 +3,9 @@
 # from there, nor lets a program change files there by their paths: the program runs as that user instead.
 
 # find_owner PATH: sets $owner to the ID of the user who owns the first directory on the way to PATH that is not root's,
-# and $as_owner to the words that run a program as that user. Both are empty if there is no such directory, if that
-# user cannot reach it, or if this shell is not root's. It follows links itself, since the user could change a link
-# between two looks. It starts no process for a path that is root's and has no link.
+# and $as_owner to the words that run a program as that user. What PATH itself leads to does not count. Both are empty
+# if there is no such directory, if that user cannot reach it, or if this shell is not root's. It follows links itself,
+# since the user could change a link between two looks. It starts no process for a path that is root's and has no link.
 find_owner() {
 	owner='' as_owner='' walked='' unwalked=$1 hops=0
 	# shellcheck disable=SC3067 # dash, bash and BusyBox have -O
@@ -23,7 +23,7 @@ find_owner() {
 			step=$(readlink -- "$walked/$step") || return 0
 			case $step in /*) walked= ;; esac
 			unwalked=$step/$unwalked
-		elif [ ! -d "$walked/$step" ]; then
+		elif [ ! -d "$walked/$step" ] || has_no_name "$unwalked"; then
 			return 0
 		elif [ -O "$walked/$step" ]; then
 			walked=$walked/$step
@@ -33,6 +33,8 @@ find_owner() {
 		fi
 	done
 }
+
+has_no_name() { case $1 in *[!/]*) return 1 ;; esac; }
 
 # take_owner PARENT NAME: is the end of find_owner. If chroot fails, it will fail for the program too.
 take_owner() {
@@ -46,8 +48,7 @@ take_owner() {
 
 # beside FILE COMMAND…: runs a command that creates, changes or removes FILE.
 beside() {
-	step=${1%/*}
+	find_owner "${1%/*}"
 	shift
-	find_owner "${step%/*}"
 	$as_owner "$@"
 }

@@ -20,6 +20,7 @@ type answerReader struct {
 	complete  bool          // the mark was read
 	done      chan struct{} // closed when the answer is complete or the stream has ended
 	err       error         // why the stream ended
+	sink      io.Writer     // gets the answer instead of data, if not nil
 	rest      io.Writer     // gets everything after the answer, if not nil
 }
 
@@ -34,6 +35,13 @@ func (r *answerReader) expectAnswer(mark string, limit int) {
 		r.mark = nil
 		close(r.done)
 	}
+}
+
+// passAnswerTo makes sink get the answers from now on; nil ends that, and waits for a write that is under way.
+func (r *answerReader) passAnswerTo(sink io.Writer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sink = sink
 }
 
 // passRestTo passes everything that is read from now on to rest.
@@ -119,6 +127,12 @@ func (r *answerReader) takeBytes(p []byte) {
 
 // keepBytes adds bytes to the answer, up to its limit.
 func (r *answerReader) keepBytes(p []byte) {
+	if r.sink != nil {
+		if _, err := r.sink.Write(p); err != nil {
+			r.sink, r.truncated = io.Discard, true
+		}
+		return
+	}
 	n := min(len(p), r.limit-len(r.data))
 	r.data = append(r.data, p[:n]...)
 	r.truncated = r.truncated || n < len(p)

@@ -122,7 +122,7 @@ func TestSwappedOwnFolder(t *testing.T) {
 	dir, away := filepath.Join(a.home, "dir"), filepath.Join(a.home, "away")
 	file, own := filepath.Join(dir, "file"), conn.Attr{Mode: 0o777, Owner: "nobody"}
 	changeAll := func() error {
-		touch := conn.Command{Argv: []string{"touch", filepath.Join(dir, "touched")}, Trusts: conn.AboveFolders(file)}
+		touch := conn.Command{Argv: []string{"touch", filepath.Join(dir, "touched")}, Trusts: conn.FoldersOf(file)}
 		_, err := h.Run(t.Context(), touch)
 		return errors.Join(err,
 			h.WriteFile(t.Context(), file, newFile([]byte("x"), nil)),
@@ -130,15 +130,25 @@ func TestSwappedOwnFolder(t *testing.T) {
 			h.Rename(t.Context(), file, file+".moved"),
 			h.Remove(t.Context(), file+".moved", true),
 			h.Mkdir(t.Context(), filepath.Join(dir, "new", "below"), own),
+			h.Mkdir(t.Context(), filepath.Join(dir, "no owner given"), conn.Attr{}),
 			h.Mkdir(t.Context(), dir, own),
 		)
 	}
 	if err := errors.Join(h.Mkdir(t.Context(), dir, own), changeAll()); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"touched", "new"} {
+	for _, name := range []string{"touched", "new", "no owner given"} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Sys().(*syscall.Stat_t).Uid != 65534 {
 			t.Errorf("%s does not belong to the owner of the folder: %v", name, err)
+		}
+	}
+	link := filepath.Join(t.TempDir(), "root's link")
+	if err := os.Symlink(dir, link); err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string]string{filepath.Join(link, "file"): "65534\n", filepath.Join(a.home, "file"): "0\n"} {
+		if got, err := h.Query(t.Context(), conn.Command{Argv: []string{"id", "-u"}, Trusts: conn.FoldersOf(file)}); string(got.Stdout) != want {
+			t.Errorf("a program that changes %s runs as %q, want %q: %v", file, got.Stdout, want, err)
 		}
 	}
 	if err := errors.Join(os.Rename(dir, away), os.Symlink(a.victim, dir)); err != nil {

@@ -55,7 +55,35 @@ func stdinPayload(stdin []byte) *payload {
 
 // Query runs a program that changes nothing.
 func (h *Host) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
+	if c.Stdout != nil {
+		return h.queryInto(ctx, c)
+	}
 	return h.queryLimited(ctx, c, conn.MaxOutput)
+}
+
+// queryInto is Query with c.Stdout. The process ID comes on stderr. If ctx ends, so does the session, and the
+// program's next write ends the program.
+func (h *Host) queryInto(ctx context.Context, c conn.Command) (conn.Result, error) {
+	args, err := commandWords(c)
+	if err != nil {
+		return conn.Result{}, h.wrapError("query", "", err)
+	}
+	script := checkProgram(c, args) + "exec 6>&2\nask " + quote(append([]string{strconv.Itoa(len(c.Stdin))}, args...)...)
+	a, err := h.runScriptInto(ctx, script, stdinPayload(c.Stdin), 0, c.Stdout)
+	if err != nil {
+		return conn.Result{}, h.wrapError(c.Argv[0], "", asUnreachable(err))
+	}
+	errs, hasBegun := cutProcessID(a.stderr)
+	if !hasBegun {
+		return conn.Result{}, h.hostError(c.Argv[0], "", a.status, a.stderr)
+	}
+	return newResult(a.status, nil, errs, a.truncated, 0), nil
+}
+
+// cutProcessID returns the output of a query without the line that shows that its program has begun.
+func cutProcessID(output []byte) (rest []byte, hasBegun bool) {
+	line, rest, found := bytes.Cut(output, []byte("\n"))
+	return rest, found && bytes.HasPrefix(line, []byte("pid "))
 }
 
 // queryLimited is Query with at most limit bytes of stdout.
@@ -75,8 +103,8 @@ func (h *Host) queryLimited(ctx context.Context, c conn.Command, limit int) (con
 			h.killQuery(ctx, a.stdout)
 			return conn.Result{}, h.wrapError(c.Argv[0], "", asUnreachable(err))
 		}
-		line, out, begun := bytes.Cut(a.stdout, []byte("\n"))
-		if !begun || !bytes.HasPrefix(line, []byte("pid ")) {
+		out, hasBegun := cutProcessID(a.stdout)
+		if !hasBegun {
 			return conn.Result{}, h.hostError(c.Argv[0], "", a.status, a.stderr)
 		}
 		return newResult(a.status, out, a.stderr, a.truncated, limit), nil

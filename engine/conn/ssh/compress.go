@@ -3,11 +3,10 @@ package ssh
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -16,24 +15,23 @@ import (
 )
 
 // A large file is compressed while it is sent, since x/crypto/ssh cannot compress a connection. The
-// compressed size is not known beforehand, so the payload is in pieces, each after a line with its
-// length: see pieces in files.sh.
+// compressed size is not known beforehand, so the payload ends with the shell's stdin.
 
 const (
 	minCompressed = 1 << 20 // bytes; a smaller file is sent as it is
 	blockSize     = 1 << 20 // bytes that are compressed apart from the others, so that hosts can share the result
-	pieceSize     = 1 << 20 // compressed bytes; the host starts a process for each piece
 )
 
-// compressor is a format whose compressed blocks, one after the other, are a valid file.
+// compressor is a format whose blocks, one after the other, are a valid file.
 type compressor struct {
 	name     string
 	compress func(block []byte) []byte
+	store    func(to *bytes.Buffer, block []byte) // writes the block in this format, without compressing it
 }
 
 var (
-	withZstd = &compressor{"zstd", func(block []byte) []byte { return zstdEncoder().EncodeAll(block, nil) }}
-	withGzip = &compressor{"gzip", compressGzip}
+	withZstd = &compressor{"zstd", func(block []byte) []byte { return zstdEncoder().EncodeAll(block, nil) }, storeZstd}
+	withGzip = &compressor{"gzip", compressGzip, func(to *bytes.Buffer, block []byte) { writeGzip(to, block, gzip.NoCompression) }}
 )
 
 var zstdEncoder = sync.OnceValue(func() *zstd.Encoder {
@@ -43,12 +41,32 @@ var zstdEncoder = sync.OnceValue(func() *zstd.Encoder {
 	return z
 })
 
+// storeZstd writes a frame of raw blocks (RFC 8878, 3.1.1), which the library has no option for.
+func storeZstd(to *bytes.Buffer, block []byte) {
+	const magicAndWindow, longestRaw = "\x28\xb5\x2f\xfd\x00\x38", 128 << 10
+	to.WriteString(magicAndWindow)
+	for len(block) > 0 {
+		n := min(len(block), longestRaw)
+		header := n << 3
+		if n == len(block) {
+			header |= 1 // the last one
+		}
+		to.Write([]byte{byte(header), byte(header >> 8), byte(header >> 16)})
+		to.Write(block[:n])
+		block = block[n:]
+	}
+}
+
 func compressGzip(block []byte) []byte {
 	var out bytes.Buffer
-	z, _ := gzip.NewWriterLevel(&out, 2) // the level is valid, and a buffer takes everything
+	writeGzip(&out, block, 2)
+	return out.Bytes()
+}
+
+func writeGzip(to *bytes.Buffer, block []byte, level int) {
+	z, _ := gzip.NewWriterLevel(to, level) // the level is valid, and a buffer takes everything
 	_, _ = z.Write(block)
 	_ = z.Close()
-	return out.Bytes()
 }
 
 // chooseCompressor returns how to compress f, and the line of shell that says so to put in files.sh.
@@ -78,38 +96,29 @@ func (h *Host) chooseCompressor(ctx context.Context, f *conn.File) (c *compresso
 // shrinks reports whether compressing saves a tenth of b.
 func shrinks(b []byte) bool { return len(compressGzip(b)) < len(b)/10*9 }
 
-// compressInPieces returns a writer that compresses to w, and a function that ends the payload.
-func compressInPieces(w io.Writer, c *compressor) (io.Writer, func() error) {
-	pieces := bufio.NewWriterSize(pieceWriter{w}, pieceSize)
-	blocks := bufio.NewWriterSize(blockWriter{pieces, c}, blockSize)
-	return blocks, func() error {
-		if err := cmp.Or(blocks.Flush(), pieces.Flush()); err != nil {
-			return err
-		}
-		_, err := io.WriteString(w, "0\n")
-		return err
-	}
-}
-
-// blockWriter compresses each slice apart from the others.
+// blockWriter writes each slice as a block, and compresses it if that is faster.
 type blockWriter struct {
-	to   io.Writer
-	with *compressor
+	to     io.Writer
+	with   *compressor
+	gain   compressionGain
+	stored bytes.Buffer
 }
 
-func (w blockWriter) Write(b []byte) (int, error) {
-	if _, err := w.to.Write(recentBlocks.compress(w.with, b)); err != nil {
+func (w *blockWriter) Write(block []byte) (int, error) {
+	encoded := w.encode(block)
+	begun := time.Now()
+	if _, err := w.to.Write(encoded.bytes); err != nil {
 		return 0, err
 	}
-	return len(b), nil
+	w.gain.note(encoded.took, time.Since(begun))
+	return len(block), nil
 }
 
-// pieceWriter writes each slice after a line with its length.
-type pieceWriter struct{ to io.Writer }
-
-func (w pieceWriter) Write(b []byte) (int, error) {
-	if _, err := fmt.Fprintf(w.to, "%d\n", len(b)); err != nil {
-		return 0, err
+func (w *blockWriter) encode(block []byte) encodedBlock {
+	if w.gain.shouldCompress() {
+		return recentBlocks.compress(w.with, block)
 	}
-	return w.to.Write(b)
+	w.stored.Reset()
+	w.with.store(&w.stored, block)
+	return encodedBlock{bytes: w.stored.Bytes()}
 }

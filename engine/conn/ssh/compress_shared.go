@@ -3,6 +3,7 @@ package ssh
 import (
 	"hash/maphash"
 	"sync"
+	"time"
 )
 
 // recentBlocks is shared by all hosts: a file that goes to several at the same time is compressed once.
@@ -14,9 +15,14 @@ type blockCache struct {
 	limit int // compressed bytes
 
 	mu     sync.Mutex
-	blocks map[blockKey]func() []byte
+	blocks map[blockKey]func() encodedBlock
 	done   []blockKey // the oldest first
 	size   int        // of those
+}
+
+type encodedBlock struct {
+	bytes []byte
+	took  time.Duration // to compress it; the same for all hosts, so that they come to the same conclusion
 }
 
 // blockKey names a block by its content. The host compares the SHA-256 of the whole file.
@@ -28,21 +34,25 @@ type blockKey struct {
 var blockSeed = maphash.MakeSeed()
 
 // compress returns the compressed block, which must not be changed. It does not keep block.
-func (c *blockCache) compress(with *compressor, block []byte) []byte {
+func (c *blockCache) compress(with *compressor, block []byte) encodedBlock {
 	key := blockKey{with.name, maphash.Bytes(blockSeed, block)}
 	c.mu.Lock()
 	result, known := c.blocks[key]
 	if !known {
-		result = sync.OnceValue(func() []byte { return with.compress(block) })
+		result = sync.OnceValue(func() encodedBlock {
+			begun := time.Now()
+			compressed := with.compress(block)
+			return encodedBlock{compressed, time.Since(begun)}
+		})
 		if c.blocks == nil {
-			c.blocks = map[blockKey]func() []byte{}
+			c.blocks = map[blockKey]func() encodedBlock{}
 		}
 		c.blocks[key] = result
 	}
 	c.mu.Unlock()
 	packed := result()
 	if !known {
-		c.keep(key, cap(packed))
+		c.keep(key, cap(packed.bytes))
 	}
 	return packed
 }
@@ -53,7 +63,7 @@ func (c *blockCache) keep(key blockKey, size int) {
 	defer c.mu.Unlock()
 	c.done, c.size = append(c.done, key), c.size+size
 	for c.size > c.limit {
-		c.size -= cap(c.blocks[c.done[0]]())
+		c.size -= cap(c.blocks[c.done[0]]().bytes)
 		delete(c.blocks, c.done[0])
 		c.done = c.done[1:]
 	}

@@ -10,13 +10,13 @@ import (
 func TestBlocksAreCompressedOnce(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int32
-	upper := &compressor{"upper", func(b []byte) []byte {
+	upper := &compressor{name: "upper", compress: func(b []byte) []byte {
 		calls.Add(1)
 		return bytes.ToUpper(b)[:len(b):len(b)]
 	}}
 	c := blockCache{limit: 9}
 	send := func(with *compressor, block, want string) {
-		if got := c.compress(with, []byte(block)); string(got) != want {
+		if got := c.compress(with, []byte(block)).bytes; string(got) != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -36,5 +36,5 @@ func TestBlocksAreCompressedOnce(t *testing.T) {
 	if got := calls.Load(); got != 4 || c.size > c.limit {
 		t.Errorf("beyond the limit: got %d compressions and %d bytes, want 4 and at most %d", got, c.size, c.limit)
 	}
-	send(&compressor{"same", bytes.Clone}, "one", "one")
+	send(&compressor{name: "same", compress: bytes.Clone}, "one", "one")
 }

@@ -78,3 +78,33 @@ func TestRefusedContentIsNotRun(t *testing.T) {
 		t.Error("the content was run as a script")
 	}
 }
+
+// TestCopyOfOriginal writes a file whose content the host has already.
+func TestCopyOfOriginal(t *testing.T) {
+	t.Parallel()
+	h := open(t, startServer(t).config())
+	dir := t.TempDir()
+	original, copied := filepath.Join(dir, "it's the original"), filepath.Join(dir, "copy")
+	data := strings.Repeat("data", 1<<20)
+	write := func() error {
+		f := newFile([]byte(data), nil)
+		f.Content, f.Original = iotest.ErrReader(errors.New("the content was read")), original
+		return h.WriteFile(t.Context(), copied, f)
+	}
+	if err := write(); err == nil || exists(copied) {
+		t.Errorf("a missing original: got %v", err)
+	}
+	writeFile(t, original, data)
+	if err := write(); err != nil {
+		t.Fatal(err)
+	}
+	for _, changed := range []string{data + "more", data[1:], "x" + data[1:]} {
+		writeFile(t, original, changed)
+		if err := write(); err == nil || errors.Is(err, conn.ErrOutcomeUnknown) {
+			t.Errorf("a changed original of %d bytes: got %v, want a definite error", len(changed), err)
+		}
+	}
+	if left := temporaryFiles(t, dir); len(left) > 0 || readFile(t, copied) != data {
+		t.Errorf("the copy has changed with its original, or %q are left", left)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -464,5 +465,31 @@ func TestCancelledSessions(t *testing.T) {
 	}
 	if err := h.Connect(t.Context()); err != nil {
 		t.Errorf("after cancelled sessions: %v", err)
+	}
+}
+
+// TestStreamAfterLostConnection reads a file with few commands, through a connection that is cut in the middle.
+func TestStreamAfterLostConnection(t *testing.T) {
+	t.Parallel()
+	h, p := openFaultyHost(t)
+	data, file := make([]byte, 24<<20), filepath.Join(t.TempDir(), "file")
+	rand.NewChaCha8([32]byte{}).Read(data)
+	writeFile(t, file, string(data))
+	traffic := ssh.Watch(h)
+	p.cutAfter(-1, 9<<20)
+	r := conn.Stream(t.Context(), h, file)
+	got, err := io.ReadAll(r)
+	if err := errors.Join(err, r.Close()); err != nil || !bytes.Equal(got, data) {
+		t.Errorf("got %d bytes, %v, want the content", len(got), err)
+	}
+	if _, _, cuts := p.passed(); cuts != 1 || traffic.Sent.Load() > 16 {
+		t.Errorf("got %d cuts and %d requests, want one cut, and fewer requests than the file has MiB", cuts, traffic.Sent.Load())
+	}
+
+	// A stream that is closed early leaves the host usable.
+	r = conn.Stream(t.Context(), h, file)
+	_, err = io.CopyN(io.Discard, r, 6<<20)
+	if err := errors.Join(err, r.Close(), h.Connect(t.Context())); err != nil {
+		t.Error(err)
 	}
 }

@@ -1,6 +1,6 @@
 # Files.
 
-packed=
+packed='' original=''
 entry='%n\0%f\0%s\0%u\0%g\0%d\0%i\0%.9Y\0%U\0%G\0'
 
 # mounts: prints the mounts. For several glances this is done once, at the end.
@@ -143,7 +143,7 @@ free() {
 
 # put ID EPOCH WAIT FOLDER NAME SIZE SHA256 MODE USER GROUP MASK: replaces a file. The new
 # one gets an unpredictable name beside the old one, and is used only through its
-# descriptor until it is complete; then it is renamed. The content is $text, or comes over
+# descriptor until it is complete; then it is renamed. The content is $text or that of the file $original, or comes over
 # the connection, compressed if $packed is set. MASK is the umask that gives the file its mode from the beginning, or
 # empty.
 put() {
@@ -191,7 +191,7 @@ put() {
 	fi
 	if [ "${s%% *}" != "$sum" ]; then
 		n=$(stat -L -c %s /proc/self/fd/8)
-		if [ "$n" = "$size" ]; then
+		if [ "$n" -ge "$size" ]; then
 			printf 'sum: SHA-256 of what was written is %s, not %s\n' "${s%% *}" "$sum" >&2
 		else
 			room_for "$((size - n))" || printf 'nospace: %s bytes are needed and %s are free\n' "$((size - n))" "$s" >&2
@@ -234,22 +234,17 @@ room_for() {
 fill() {
 	if [ -n "${text+set}" ]; then
 		printf %s "$text" >&8
+	elif [ -n "$original" ]; then
+		cat -- "$original" >&8
 	elif [ "$packed" = gzip ]; then
-		pieces | gzip -dc >&8 3<&-
+		gzip -dc <&3 >&8 3<&-
 	elif [ -n "$packed" ]; then
-		s=$(pieces | eval "$packed" 2>&1 >&8 3<&-)
+		s=$(eval "$packed" 2>&1 <&3 >&8 3<&-)
 	elif [ "$size" -lt 1048576 ]; then
 		head -c "$size" <&3 >&8
 	else
 		dd bs=1M iflag=fullblock,count_bytes count="$size" status=none <&3 >&8
 	fi
-}
-
-# pieces: prints a payload that comes in pieces, each after a line with its length.
-pieces() {
-	while read -r n && [ "$n" != 0 ]; do
-		dd bs=64K iflag=fullblock,count_bytes count="$n" status=none || return
-	done <&3
 }
 
 # same_text: succeeds if the new file has the content $text. It starts no process, and is
@@ -322,9 +317,10 @@ makedir() {
 	if [ -n "$rest" ]; then
 		safe "${p%/}/x"
 		# In another user's directory, root could not work in a directory of its own.
+		[ -n "$3" ] || set -- "$1" "$2" "$tree_owner" "$4"
 		[ -z "$tree_owner" ] || [ "$3" = "$tree_owner" ] || [ "$(id -u -- "$3" 2>/dev/null)" = "$tree_owner" ] ||
 			die unsafe "a directory above $1 belongs to another user than root"
-	elif [ "$2$3$4" != 0 ] && [ "$1" != / ]; then
+	elif [ "$2$3$4" != 0 ] && [ "$PWD" != "$1" ]; then # a link has led here
 		enter "${1%/*}/"
 		safe "${1%/*}"
 		descend "${1##*/}"

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"bufio"
 	"context"
 	"crypto/rand"
 	_ "embed"
@@ -277,11 +278,15 @@ func (s *shell) sendRequest(text string, p *payload) error {
 	if p.compress == nil {
 		return p.writeTo(s.process.stdin)
 	}
-	w, end := compressInPieces(s.process.stdin, p.compress)
-	if err := p.writeTo(w); err != nil {
+	blocks := bufio.NewWriterSize(&blockWriter{to: s.process.stdin, with: p.compress}, blockSize)
+	if err := p.writeTo(blocks); err != nil {
 		return err
 	}
-	return end()
+	if err := blocks.Flush(); err != nil {
+		return err
+	}
+	_ = s.process.stdin.Close() // if the script has ended already, its answer says why
+	return nil
 }
 
 // writeTo writes the content. It writes the last bytes only if there are no more than expected.

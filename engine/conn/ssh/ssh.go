@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -177,6 +178,11 @@ func asUnreachable(err error) error {
 // at most limit bytes of its output. A *connectionLostError means that no answer
 // came: the script may have run.
 func (h *Host) runScript(ctx context.Context, script string, p *payload, limit int) (answer, error) {
+	return h.runScriptInto(ctx, script, p, limit, nil)
+}
+
+// runScriptInto is runScript that writes the output to stdout instead, unless that is nil.
+func (h *Host) runScriptInto(ctx context.Context, script string, p *payload, limit int, stdout io.Writer) (answer, error) {
 	if err := ctx.Err(); err != nil {
 		return answer{}, err
 	}
@@ -191,9 +197,12 @@ func (h *Host) runScript(ctx context.Context, script string, p *payload, limit i
 		return answer{}, err
 	}
 	doneEntries := h.takeDoneEntries()
+	s.stdout.passAnswerTo(stdout)
 	a, err := s.run(ctx, script, doneEntries, p, limit)
-	if err != nil || p != nil && a.status != 0 {
-		// The shell would read the rest of the payload as its next script.
+	s.stdout.passAnswerTo(nil)
+	// After a failure, the shell would read the rest of the payload as its next script.
+	isSpent := p != nil && (a.status != 0 || p.compress != nil)
+	if err != nil || isSpent {
 		s.close()
 	}
 	h.mu.Lock()
@@ -205,7 +214,7 @@ func (h *Host) runScript(ctx context.Context, script string, p *payload, limit i
 			h.closeUnusedShells()
 		}
 		return a, err
-	case p != nil && a.status != 0 || h.closed:
+	case isSpent || h.closed:
 		s.close()
 	default:
 		h.returnShell(s)

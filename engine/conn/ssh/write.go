@@ -64,40 +64,57 @@ func (h *Host) WriteFile(ctx context.Context, p string, f conn.File) error {
 	if len(f.SHA256) != 64 || f.Size < 0 {
 		return h.wrapError("write", p, errors.New("size or SHA-256 of the content is missing"))
 	}
-	compress, packed, err := h.chooseCompressor(ctx, &f)
-	if err != nil {
+	c := newPut(p, f)
+	if err := h.supplyContent(ctx, &c, f); err != nil {
 		return h.wrapError("write", p, err)
 	}
+	err := h.changeFile(ctx, "write", p, c)
+	if err == nil && c.payload == nil && f.Progress != nil {
+		f.Progress(f.Size)
+	}
+	return err
+}
+
+// newPut returns the change that replaces a file, still without its content.
+func newPut(p string, f conn.File) change {
 	dir, name := splitPath(p)
-	c := change{
+	return change{
 		script: func(_, op string) string {
-			return packed + "put " + op + " " + quote(dir, name, strconv.FormatInt(f.Size, 10), f.SHA256, octalMode(f.Attr), f.Owner, f.Group, umaskFor(f.Mode))
-		},
-		payload: func() *payload {
-			return &payload{content: f.Content, size: f.Size, progress: f.Progress, compress: compress}
+			return "put " + op + " " + quote(dir, name, strconv.FormatInt(f.Size, 10), f.SHA256, octalMode(f.Attr), f.Owner, f.Group, umaskFor(f.Mode))
 		},
 		cleanUp: func(id string) string {
 			return "cd -P -- " + quote(dir) + " && rm -f -- " + quote("./.etcdplay-"+id) + "-*.tmp"
 		},
-		readOnce:  true,
 		maxOutput: 256,
+	}
+}
+
+// supplyContent says where put gets the content: from a file of the host, from the script, or as a payload.
+func (h *Host) supplyContent(ctx context.Context, c *change, f conn.File) error {
+	put := c.script
+	beginWith := func(line string) {
+		c.script = func(id, op string) string { return line + put(id, op) }
+	}
+	if f.Original != "" {
+		beginWith("original=" + quote(f.Original) + "\n")
+		return files.CheckPath(f.Original)
 	}
 	if f.Size <= maxInScript && h.printfBuiltin.Load() {
 		text, err := readContent(f)
 		if err != nil {
-			return h.wrapError("write", p, err)
+			return err
 		}
 		if bytes.IndexByte(text, 0) < 0 {
-			put := c.script
-			c.script = func(id, op string) string { return "text=" + quote(string(text)) + "\n" + put(id, op) }
-			c.payload, c.readOnce = nil, false
-		} else {
-			f.Content = bytes.NewReader(text)
+			beginWith("text=" + quote(string(text)) + "\n")
+			return nil
 		}
+		f.Content = bytes.NewReader(text)
 	}
-	err = h.changeFile(ctx, "write", p, c)
-	if err == nil && c.payload == nil && f.Progress != nil {
-		f.Progress(f.Size)
+	compress, line, err := h.chooseCompressor(ctx, &f)
+	beginWith(line)
+	c.readOnce = true
+	c.payload = func() *payload {
+		return &payload{content: f.Content, size: f.Size, progress: f.Progress, compress: compress}
 	}
 	return err
 }

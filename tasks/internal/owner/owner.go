@@ -26,6 +26,9 @@ type Workplace struct {
 	User string `json:"user,omitempty"` // etcd's
 }
 
+// Trusted returns a path for conn.Command.Trusts, on the way to which is the directory itself.
+func (w Workplace) Trusted() string { return w.Dir + "/." }
+
 // findUserScript prints the IDs of the user $2 and of that user's groups, if the user owns the way to $1.
 const findUserScript = `find_owner "$1"
 [ -z "$owner" ] || [ "$owner" != "$(id -u -- "$2" 2>/dev/null)" ] || echo "$owner $(id -G -- "$2")"`
@@ -36,7 +39,7 @@ func (w Workplace) Enter(inputs ...string) error {
 	if w.Dir == "" || w.User == "" || os.Geteuid() != 0 {
 		return nil
 	}
-	said, err := exec.Command("/bin/sh", "-c", hostshell.Owner+findUserScript, "sh", w.Dir, w.User).Output()
+	said, err := exec.Command("/bin/sh", "-c", hostshell.Owner+findUserScript, "sh", w.Trusted(), w.User).Output()
 	if err != nil {
 		return fmt.Errorf("finding the owner of %s: %w: %s", w.Dir, err, prose.LastLine(said))
 	}

@@ -23,7 +23,7 @@ var script string
 // below another user's directory, it runs as that user.
 func run(ctx context.Context, h conn.Host, uses []string, stdin, function string, args ...string) (string, error) {
 	argv := []string{"/bin/sh", "-c", hostshell.Sync + hostshell.Attributes + script, "sh", function}
-	result, err := h.Run(ctx, conn.Command{Argv: append(argv, args...), Stdin: []byte(stdin), Trusts: conn.AboveFolders(uses...)})
+	result, err := h.Run(ctx, conn.Command{Argv: append(argv, args...), Stdin: []byte(stdin), Trusts: conn.FoldersOf(uses...)})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(prose.LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
 	}

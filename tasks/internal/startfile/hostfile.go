@@ -58,10 +58,10 @@ func Resolve(ctx context.Context, r conn.Reader, file string) (string, error) {
 }
 
 // RunScript runs a script that changes the host. Paths in it begin with a dot, since the root of a
-// sandbox's host is its working directory. args must have the files that it changes: see conn.AboveFolders.
+// sandbox's host is its working directory. args must have the files that it changes: see conn.FoldersOf.
 func RunScript(ctx context.Context, h conn.Host, stdin []byte, script string, args ...string) error {
 	argv := append([]string{"/bin/sh", "-ec", hostshell.Sync + script, "sh"}, args...)
-	result, err := h.Run(ctx, conn.Command{Argv: argv, Stdin: stdin, Trusts: conn.AboveFolders(args...)})
+	result, err := h.Run(ctx, conn.Command{Argv: argv, Stdin: stdin, Trusts: conn.FoldersOf(args...)})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(prose.LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
 	}

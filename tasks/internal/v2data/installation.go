@@ -3,11 +3,13 @@ package v2data
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"strconv"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -42,8 +44,15 @@ func FindEtcdctl(ctx context.Context, r conn.Reader, named *string) (Etcdctl, er
 		} else if err != nil {
 			return found, err
 		}
-		ask := conn.Command{Argv: []string{p, "backup", "--help"}, Env: map[string]string{"ETCDCTL_API": "2"}, Trusts: []string{p}}
-		help, err := r.Query(ctx, ask)
+		owner, err := findOtherOwner(ctx, r, p)
+		if err != nil {
+			return found, err
+		}
+		if owner != "" {
+			found.Problem = fmt.Sprintf("%s is below a directory of the user with the ID %s, so root does not run it; copy it to /usr/local/bin, or give that directory to root", p, owner)
+			continue
+		}
+		help, err := r.Query(ctx, conn.Command{Argv: []string{p, "backup", "--help"}, Env: map[string]string{"ETCDCTL_API": "2"}, Trusts: []string{p}})
 		if err != nil {
 			return found, err
 		}
@@ -54,4 +63,10 @@ func FindEtcdctl(ctx context.Context, r conn.Reader, named *string) (Etcdctl, er
 		found.Problem = p + " has no backup command: it is from etcd 3.6 or later, or not etcdctl"
 	}
 	return found, nil
+}
+
+// findOtherOwner returns the user that the connection would run a program as; "" if that is its own.
+func findOtherOwner(ctx context.Context, r conn.Reader, program string) (string, error) {
+	said, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", hostshell.Owner + `find_owner "$1"; printf %s "$owner"`, "sh", program}})
+	return string(said.Stdout), err
 }

@@ -43,7 +43,7 @@ func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (
 		argv = append(argv, "--bump-revision", strconv.FormatInt(q.Marker.RevisionBump, 10), "--mark-compacted")
 	}
 	run := func(argv ...string) error {
-		_, err := runProgram(ctx, conn.Command{Argv: argv, Trusts: []string{q.Workplace.Dir}}, h.Host.Run)
+		_, err := runProgram(ctx, conn.Command{Argv: argv, Trusts: []string{q.Workplace.Trusted()}}, h.Host.Run)
 		return err
 	}
 	if q.Marker.WALDir != "" {
