@@ -152,7 +152,8 @@ func (w *witness) readBackup(ctx context.Context, l engine.Look, b Backup) error
 	}
 	defer file.Close()
 	err = readObject(ctx, l, p, b, func(object io.Reader) error {
-		return unpackTo(file, newSource(ctx, object, func(int64) {}), keys, b.Record)
+		_, err := unpackTo(file, newSource(ctx, object, func(int64) {}), keys, b.Record)
+		return err
 	})
 	if err != nil {
 		return err

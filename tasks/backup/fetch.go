@@ -111,7 +111,7 @@ func fetchBelow(ctx context.Context, l engine.Look, a fetchArgs, parent string) 
 	// A run uses what its plan has shown, and not a backup that is newer or better reached since.
 	file := dir.choicePath(l.RunID, a)
 	f, again := recall(file)
-	if again && dir.hasFetched(f) {
+	if again && dir.hasFetched(ctx, l, f) {
 		return f, nil
 	}
 	l.Say("looking for the backup")
@@ -224,7 +224,7 @@ func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.Back
 	for _, b := range c.copies {
 		f := fetched{Backup: b, Path: d.path(b), Notes: c.notes, Doubts: c.doubts}
 		p := places[slices.IndexFunc(places, func(p engine.BackupPlace) bool { return p.Name == b.Place })]
-		if d.has(b) {
+		if d.has(ctx, l, b) {
 			if _, _, err := identitiesFor(p, b); err != nil {
 				f.Notes = append(f.Notes, "this is the decrypted copy of an earlier plan. Without it, the backup could not be read: "+oneLine(err))
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/rebuild"
 	"github.com/etcdplay/etcdplay/tasks/internal/segment"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -214,7 +215,11 @@ func (s fetchSources) buildFrom(ctx context.Context, way route, base segment.Bas
 	f.Built.Snapshot = Sum{Size: a.Size, SHA256: a.SHA256}
 	f.Built.Keys, f.Built.Verified, f.Built.UnknownLeases = a.Keys, a.Verified, a.UnknownLeases
 	f.Path = filepath.Join(string(s.dir), fmt.Sprintf("%s.%d.db", base.Name, q.Revision))
-	return f, os.Rename(q.To, f.Path)
+	if err := os.Rename(q.To, f.Path); err != nil {
+		return f, err
+	}
+	memo.Put(s.look.Kept, memo.Stamp(ctx, nil, f.Path), memo.SHA256(a.SHA256))
+	return f, nil
 }
 
 // fetchBase loads a backup into scratch, unless another plan has left it.
@@ -223,7 +228,7 @@ func (s fetchSources) fetchBase(ctx context.Context, base segment.Base, scratch 
 	if err != nil {
 		return fetched{}, err
 	}
-	if s.dir.has(c.copies[0]) {
+	if s.dir.has(ctx, s.look, c.copies[0]) {
 		return s.dir.fetch(ctx, s.look, s.places, c)
 	}
 	return scratch.fetch(ctx, s.look, s.places, c)

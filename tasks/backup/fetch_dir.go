@@ -1,18 +1,21 @@
 package backup
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -51,17 +54,24 @@ func (d fetchDir) choicePath(run string, a fetchArgs) string {
 }
 
 // has reports whether the snapshot of the backup is there, and notes that it is used.
-func (d fetchDir) has(b Backup) bool { return touchIfIntact(d.path(b), b.Snapshot) }
-
-// hasFetched is has for the snapshot that a plan has fetched or built.
-func (d fetchDir) hasFetched(f fetched) bool {
-	if f.Built != nil {
-		return touchIfIntact(f.Path, f.Built.Snapshot)
-	}
-	return d.has(f.Backup)
+func (d fetchDir) has(ctx context.Context, l engine.Look, b Backup) bool {
+	return useIfIntact(ctx, l.Kept, d.path(b), b.Snapshot)
 }
 
-func touchIfIntact(path string, want Sum) bool {
+// hasFetched is has for the snapshot that a plan has fetched or built.
+func (d fetchDir) hasFetched(ctx context.Context, l engine.Look, f fetched) bool {
+	if f.Built != nil {
+		return useIfIntact(ctx, l.Kept, f.Path, f.Built.Snapshot)
+	}
+	return d.has(ctx, l, f.Backup)
+}
+
+// useIfIntact reads a file once in a command. Only then does it note the use in the file's modification time, since
+// other tasks would take a new time for new content.
+func useIfIntact(ctx context.Context, k *engine.Kept, path string, want Sum) bool {
+	if known, ok := memo.Get[memo.SHA256](k, memo.Stamp(ctx, nil, path)); ok {
+		return string(known) == want.SHA256
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return false
@@ -70,12 +80,23 @@ func touchIfIntact(path string, want Sum) bool {
 	if info, err := f.Stat(); err != nil || info.Size() != want.Size {
 		return false
 	}
-	h := newCounter()
-	if _, err := io.Copy(h, f); err != nil || h.sum() != want {
+	now := time.Now()
+	if os.Chtimes(path, now, now) != nil {
 		return false
 	}
-	now := time.Now()
-	return os.Chtimes(path, now, now) == nil
+	stamp := memo.Stamp(ctx, nil, path)
+	sums, err := etcddb.ComputeSums(ctx, f, want.Size)
+	if err != nil {
+		return false
+	}
+	noteSums(k, stamp, sums)
+	return sums.File == want.SHA256
+}
+
+// noteSums spares later tasks of the command a pass over the file with this stamp.
+func noteSums(k *engine.Kept, stamp string, sums etcddb.Sums) {
+	memo.Put(k, stamp, memo.SHA256(sums.File))
+	memo.Put(k, stamp, sums)
 }
 
 // checkSpace returns an error if a snapshot of this size does not fit.

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // fetchIn fetches a backup of the bench's cluster, as a run with this ID does.
@@ -129,4 +131,30 @@ func TestFetchRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantError(t, d.checkSpace(1<<60), "XDG_STATE_HOME")
+}
+
+// TestFetchedIsReadOnce changes a file in a way that only a new reading can notice.
+func TestFetchedIsReadOnce(t *testing.T) {
+	file, content := filepath.Join(t.TempDir(), "x.db"), make([]byte, memo.Large)
+	want := Sum{Size: memo.Large, SHA256: conn.HashText(string(content))}
+	writeFile(t, file, content)
+	command := &engine.Kept{}
+	if !useIfIntact(t.Context(), command, file, want) {
+		t.Fatal("an intact file is refused")
+	}
+	stamp := memo.Stamp(t.Context(), nil, file)
+	info, err := os.Stat(file)
+	content[0]++
+	if err := errors.Join(err, os.WriteFile(file, content, 0o600), os.Chtimes(file, info.ModTime(), info.ModTime())); err != nil {
+		t.Fatal(err)
+	}
+	if !useIfIntact(t.Context(), command, file, want) || memo.Stamp(t.Context(), nil, file) != stamp {
+		t.Error("the same command has read the file again, or has changed its time")
+	}
+	if useIfIntact(t.Context(), &engine.Kept{}, file, want) {
+		t.Error("a later command has not noticed the change")
+	}
+	if useIfIntact(t.Context(), command, file, want) {
+		t.Error("the same command has not noticed a new modification time")
+	}
 }

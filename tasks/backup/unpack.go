@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // Unpack fetches a backup from its place p, decrypts it with p.IdentityFiles, decompresses it, and
@@ -29,12 +33,19 @@ func Unpack(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, 
 	if err != nil {
 		return err
 	}
-	return readObject(ctx, l, p, b, func(object io.Reader) error {
-		return journal.ReplaceFileWith(path, 0o600, func(to *os.File) error {
+	var sums etcddb.Sums
+	err = readObject(ctx, l, p, b, func(object io.Reader) error {
+		return journal.ReplaceFileWith(path, 0o600, func(to *os.File) (err error) {
 			in := newSource(ctx, object, func(read int64) { l.Progress(read, b.Object.Size) })
-			return explainKeys(unpackTo(to, in, keys, b.Record), b, unread)
+			stop := onhost.KeepSyncing(to.Sync)
+			sums, err = unpackTo(to, in, keys, b.Record)
+			return cmp.Or(explainKeys(err, b, unread), stop())
 		})
 	})
+	if err == nil {
+		noteSums(l.Kept, memo.Stamp(ctx, nil, path), sums)
+	}
+	return err
 }
 
 // readObject calls read with the stored object of a backup.
@@ -85,8 +96,15 @@ func (r Record) encrypted() bool { return strings.HasSuffix(r.File, ".age") }
 
 // unpackTo writes the snapshot in an object to a file. It returns nil only if both are exactly as the
 // record says.
-func unpackTo(to io.Writer, in *source, keys []age.Identity, r Record) error {
-	sum, unpackErr := decode(to, in, keys, r)
+func unpackTo(to io.Writer, in *source, keys []age.Identity, r Record) (etcddb.Sums, error) {
+	hasher := etcddb.NewHasher()
+	size, unpackErr := decode(io.MultiWriter(to, hasher), in, keys, r)
+	sums := hasher.Finish()
+	return sums, judgeUnpacked(in, r, Sum{Size: size, SHA256: sums.File}, unpackErr)
+}
+
+// judgeUnpacked names the first cause for which an object has not yielded the snapshot of its record.
+func judgeUnpacked(in *source, r Record, sum Sum, unpackErr error) error {
 	switch {
 	case in.err != nil:
 		return in.err // it says why the storage was not read
@@ -113,22 +131,21 @@ const maxWindow = 128 << 20
 
 // decode decrypts and decompresses an object. It writes at most one byte more than the snapshot has
 // by its record, so a small object cannot fill the disk.
-func decode(to io.Writer, in io.Reader, keys []age.Identity, r Record) (Sum, error) {
+func decode(to io.Writer, in io.Reader, keys []age.Identity, r Record) (int64, error) {
 	if r.encrypted() {
 		var err error
 		if in, err = age.Decrypt(in, keys...); err != nil {
-			return Sum{}, err
+			return 0, err
 		}
 	}
 	z, err := zstd.NewReader(in, zstd.WithDecoderMaxWindow(maxWindow), zstd.WithDecoderLowmem(true))
 	if err != nil {
-		return Sum{}, err
+		return 0, err
 	}
 	defer z.Close()
-	out := newCounter()
-	n, err := io.Copy(io.MultiWriter(to, out), io.LimitReader(z, r.Snapshot.Size+1))
+	n, err := io.Copy(to, io.LimitReader(z, r.Snapshot.Size+1))
 	if err == nil && n > r.Snapshot.Size {
 		err = fmt.Errorf("it unpacks to more than the %d bytes of the snapshot", r.Snapshot.Size)
 	}
-	return out.sum(), err
+	return n, err
 }

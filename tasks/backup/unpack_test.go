@@ -122,7 +122,7 @@ func TestUnpackToFullDisk(t *testing.T) {
 	}
 	defer full.Close()
 	in := newSource(t.Context(), bytes.NewReader(readText(t, b.object(x))), func(int64) {})
-	if err := unpackTo(full, in, nil, x.Record); !errors.Is(err, syscall.ENOSPC) || strings.Contains(err.Error(), "not what") {
+	if _, err := unpackTo(full, in, nil, x.Record); !errors.Is(err, syscall.ENOSPC) || strings.Contains(err.Error(), "not what") {
 		t.Errorf("got %v", err)
 	}
 }

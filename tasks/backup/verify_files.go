@@ -220,7 +220,7 @@ func (f checkedFile) download(ctx context.Context, from store.Reader) fileVerdic
 func judgeObject(b Backup, in *source) fileVerdict {
 	var mismatch error
 	if b.Checksum == "" && !b.encrypted() { // nothing else vouches for the snapshot's checksum
-		mismatch = unpackTo(io.Discard, in, nil, b.Record)
+		_, mismatch = unpackTo(io.Discard, in, nil, b.Record)
 	}
 	if in.err != nil {
 		return fileVerdict{unread: in.err}

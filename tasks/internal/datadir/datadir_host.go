@@ -56,6 +56,9 @@ func Read(ctx context.Context, root onhost.Root, q Request) (a Answer, err error
 	if a.Stamp = stampData(filepath.Join(member, "snap"), walDir); a.Stamp == "" || a.Stamp != q.Stamp {
 		a.Observation, err = readParts(ctx, root, q)
 	}
+	if a.hasCrashed { // the reason may pass, such as a lack of memory
+		a.Stamp = ""
+	}
 	return a, err
 }
 
@@ -79,9 +82,10 @@ func stampData(snapDir, walDir string) string {
 	sum := sha256.New()
 	for _, dir := range []string{snapDir, walDir} {
 		files, err := os.ReadDir(dir)
-		if err != nil {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a WAL may be lost
 			return ""
 		}
+		fmt.Fprintln(sum, dir, err == nil)
 		for _, f := range files {
 			var st unix.Stat_t
 			if unix.Stat(filepath.Join(dir, f.Name()), &st) != nil {
@@ -117,6 +121,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	h.Snap = newestSnap(snapDir, math.MaxUint64)
 	h.Outline = ReadOutline(filepath.Join(snapDir, "db"))
 	var problems []string
+	hasCrashed := false
 	for _, part := range []struct{ verb, path, damaged string }{
 		{"data-dir-database", filepath.Join(snapDir, "db"), "the database is damaged"},
 		{"data-dir-log", walDir, "cannot read the WAL"},
@@ -130,6 +135,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 			h.DatabaseUnused = true
 		case errors.As(err, &said) && (said.Code == dbfile.CodeCorrupt || said.Code == onhost.Crashed):
 			problems = append(problems, part.damaged+": "+strings.Join(strings.Fields(said.Text), " "))
+			hasCrashed = hasCrashed || said.Code == onhost.Crashed
 		case err != nil:
 			return h, err
 		default:
@@ -152,7 +158,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	if h.Locked && h.Outline != nil && mayHash {
 		h.Outline.KeysHash = hashLockedKeys(filepath.Join(snapDir, "db"))
 	}
-	h.Problem = strings.Join(problems, "; ")
+	h.Problem, h.hasCrashed = strings.Join(problems, "; "), hasCrashed
 	return h, nil
 }
 

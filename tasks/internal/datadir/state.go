@@ -51,6 +51,8 @@ type Observation struct {
 	Learners      []string `json:"learners,omitempty"`       // those without a vote
 	Gone          []string `json:"gone,omitempty"`           // the IDs of removed members
 
+	hasCrashed bool // the process that read a part
+
 	// RaisedBy is the revision_bump of the restore that made the data, and RaisedTo the revision after it.
 	RaisedBy int64 `json:"raised_by,omitempty"`
 	RaisedTo int64 `json:"raised_to,omitempty"`

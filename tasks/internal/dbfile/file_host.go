@@ -33,7 +33,7 @@ func (f Snapshot) Inspect(ctx context.Context, path string, unhashed bool) (Cont
 		return Contents{}, Refuse(CodeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. So damage cannot be detected. "+
 			"Use a complete snapshot. If there is no other, run restore-v3 with --var snapshot_from_data_dir=true, or set skip_hash_check = true in your own task", path)
 	}
-	sums, err := VerifySum(ctx, f.File, f.Size, path)
+	sums, err := f.verifySum(ctx, path)
 	if err != nil {
 		return Contents{}, err
 	}
@@ -47,13 +47,22 @@ func (f Snapshot) Inspect(ctx context.Context, path string, unhashed bool) (Cont
 	if f.Checked != nil && f.Checked.SHA256 == c.SHA256 {
 		return *f.Checked, nil
 	}
-	err = c.ReadDatabase(f.Path, path)
+	err = c.readDatabase(f.Path, path, f.HasGoodPages)
 	return c, err
+}
+
+func (f Snapshot) verifySum(ctx context.Context, path string) (etcddb.Sums, error) {
+	if f.Sums != nil && f.packed == nil && f.Sums.Pages == f.Sums.Stated {
+		return *f.Sums, nil
+	}
+	return VerifySum(ctx, f.File, f.Size, path)
 }
 
 // ReadDatabase sets the fields that come from the database in file, and checks all its
 // pages. path is the file's name in errors.
-func (c *Contents) ReadDatabase(file, path string) error {
+func (c *Contents) ReadDatabase(file, path string) error { return c.readDatabase(file, path, false) }
+
+func (c *Contents) readDatabase(file, path string, hasGoodPages bool) error {
 	c.Alarms = []string{}
 	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll, Timeout: time.Second})
 	if errors.Is(err, bolterrors.ErrTimeout) {
@@ -66,8 +75,10 @@ func (c *Contents) ReadDatabase(file, path string) error {
 		return addCode(err)
 	}
 	return db.View(func(tx *bbolt.Tx) error {
-		if err := CheckPages(tx); err != nil {
-			return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
+		if !hasGoodPages {
+			if err := CheckPages(tx); err != nil {
+				return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
+			}
 		}
 		c.Version = ReadVersion(tx)
 		return c.readDetails(tx)

@@ -27,7 +27,10 @@ type Snapshot struct {
 	packed *os.File // the file that it was unpacked from; nil if there is none
 	Given  int64    // the size of the file that was opened, packed or not
 
-	Checked *Contents // of a file whose pages were checked; may be nil
+	Checked *Contents    // of a file whose pages were checked; may be nil
+	Sums    *etcddb.Sums // of the file as it is now, if they were just computed; may be nil
+
+	HasGoodPages bool // CheckPages has just passed the file as it is now
 }
 
 func (p Snapshot) Close() {

@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // etcd's restore copies a whole database in order to change a few entries. So it is given a stand-in that has only
@@ -43,7 +45,8 @@ func TakeOver(database, from string) (err error) {
 		return err
 	}
 	defer source.Close()
-	target, err := bbolt.Open(database, 0o600, &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}) // as etcd does
+	// These are etcd's options. Without a stored freelist, opening reads every page.
+	target, err := bbolt.Open(database, 0o600, &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, MmapFlags: onhost.MapAll})
 	if err != nil {
 		return err
 	}

@@ -96,6 +96,12 @@ func (h *Hasher) Add(part []byte) {
 	h.last = append(h.last[:0], part[end:]...)
 }
 
+// Write is Add.
+func (h *Hasher) Write(part []byte) (int, error) {
+	h.Add(part)
+	return len(part), nil
+}
+
 // Finish returns the sums. The Hasher cannot be used afterwards.
 func (h *Hasher) Finish() (s Sums) {
 	if HasSum(h.size) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/oldcluster"
@@ -17,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/layout"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/snapfile"
 )
 
 // DataDir reads a member's data directory.
@@ -46,7 +48,7 @@ func readDataDirOnce(ctx context.Context, l engine.Look, q datadir.Request) (dat
 		if q.SkipPages {
 			a.KeysHash = ""
 		}
-	case !q.SkipPages && !a.Locked && a.Problem == "": // a problem may pass, such as a lack of memory
+	case !q.SkipPages && !a.Locked && (a.Problem == "" || a.Whole): // a database that was not read may be readable later
 		memo.Put(l.Kept, key, a)
 	}
 	return a.Observation, err
@@ -101,13 +103,17 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadi
 		}
 	}
 	l.Say("reading %s", dir)
+	var db conn.Info
 	if !a.SkipPages {
-		db, _ := l.Host.Stat(ctx, ondisk.DefaultDirs(dir).Database()) // the reading reports what is wrong with it
-		progress.Allow(l, 2*db.Size)                                  // its pages are checked, and its keys are hashed
+		db, _ = l.Host.Stat(ctx, ondisk.DefaultDirs(dir).Database()) // the reading reports what is wrong with it
+		progress.Allow(l, 2*db.Size)                                 // its pages are checked, and its keys are hashed
 	}
 	isMember := strings.HasPrefix(dir, l.Cluster.DataDir+"/member.before-")
 	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, IsMember: isMember, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
+	}
+	if h.Whole && !isMember {
+		snapfile.NoteGoodPages(l, memo.StampOf(l.Host.Name(), db))
 	}
 	if dir == l.Cluster.DataDir {
 		oldcluster.NoteMembership(l, datadir.MembershipOf(&h))

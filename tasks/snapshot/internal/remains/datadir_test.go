@@ -128,4 +128,10 @@ func TestDataIsReadOnce(t *testing.T) {
 	if h := read(true); h.LogReadable {
 		t.Error("a damaged log is readable")
 	}
+	if err := os.RemoveAll(filepath.Dir(logs[0])); err != nil {
+		t.Fatal(err)
+	}
+	if first, second := read(true), read(false); first.Problem == "" || !reflect.DeepEqual(first, second) {
+		t.Errorf("without a WAL: got %+v, then %+v", first, second)
+	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
@@ -21,8 +22,29 @@ func NoteChecked(l engine.Look, stamp string, c dbfile.Contents) {
 // unchanged; else nil. unhashed accepts one without a checksum.
 func FindChecked(ctx context.Context, l engine.Look, path string, unhashed bool) *dbfile.Contents {
 	sum, _ := memo.Get[memo.SHA256](l.Kept, memo.Stamp(ctx, l.Host, path))
+	return findContents(l, sum, unhashed)
+}
+
+func findContents(l engine.Look, sum memo.SHA256, unhashed bool) *dbfile.Contents {
 	if c, ok := memo.Get[dbfile.Contents](l.Kept, string(sum)); ok && (c.Sum != "" || unhashed) {
 		return &c
 	}
 	return nil
+}
+
+// goodPages says that bbolt has found no fault in a database.
+type goodPages struct{}
+
+// NoteGoodPages remembers that for the file with this stamp, which a recovery goes on to use as a snapshot.
+func NoteGoodPages(l engine.Look, stamp string) { memo.Put(l.Kept, stamp, goodPages{}) }
+
+// Recall adds to a request what this command knows about the file with this stamp.
+func (q StatusRequest) Recall(l engine.Look, stamp string) StatusRequest {
+	sum, _ := memo.Get[memo.SHA256](l.Kept, stamp)
+	q.Checked = findContents(l, sum, q.Unhashed)
+	_, q.HasGoodPages = memo.Get[goodPages](l.Kept, stamp)
+	if sums, ok := memo.Get[etcddb.Sums](l.Kept, stamp); ok {
+		q.Sums = &sums
+	}
+	return q
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -80,6 +81,9 @@ type StatusRequest struct {
 	User     string `json:"user,omitempty"` // whose login to read
 
 	Checked *dbfile.Contents `json:"checked,omitempty"` // if the file still has this SHA-256, its pages are not checked again
+	Sums    *etcddb.Sums     `json:"sums,omitempty"`    // if this command has computed them, and the file is unchanged
+
+	HasGoodPages bool `json:"has_good_pages,omitempty"` // see NoteGoodPages
 }
 
 // FindWorkplace returns the directory of a snapshot that is beside the data directory, where a restore keeps its copy.

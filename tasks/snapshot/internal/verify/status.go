@@ -132,11 +132,7 @@ func readStatus(ctx context.Context, l engine.Look, q snapfile.StatusRequest) (r
 			return answer, nil
 		}
 	}
-	asked := q
-	if stamp != "" {
-		asked.Checked = snapfile.FindChecked(ctx, l, q.Path, q.Unhashed)
-	}
-	if err := snapfile.Ask(ctx, l, q.Path, "snapshot-status", asked, &read); err != nil {
+	if err := snapfile.Ask(ctx, l, q.Path, "snapshot-status", q.Recall(l, stamp), &read); err != nil {
 		return read, err
 	}
 	memo.Put(l.Kept, stamp, status{q, read})

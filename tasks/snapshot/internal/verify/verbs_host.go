@@ -38,7 +38,7 @@ func statusOf(ctx context.Context, root onhost.Root, q snapfile.StatusRequest) (
 		return a, err
 	}
 	defer f.Close()
-	f.Checked = q.Checked
+	f.Checked, f.Sums, f.HasGoodPages = q.Checked, q.Sums, q.HasGoodPages
 	if a.Contents, err = f.Inspect(ctx, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
 		return a, err
 	}
