@@ -240,9 +240,11 @@ phase "agree" {
   # lost. local.warnings is what else you have to know, such as clients that need a restart.
   include "restore-v3/questions" {}
 
+  # If no member serves, all questions are asked before the copy, so that nobody has to wait for it.
   task "confirm" "sure" {
-    message = "${local.data_loss.warning} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
-    typed   = local.data_loss.answer
+    message    = "${local.data_loss.warning} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
+    typed      = local.data_loss.answer
+    ask_before = local.is_serving ? null : "send"
   }
 }
 

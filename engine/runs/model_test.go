@@ -218,8 +218,9 @@ var (
 		Message   string `play:"error_message,required"`
 	}, struct{}, struct{}]{Name: "assert", Doc: "Holds.", Effect: engine.Control, Where: engine.Controller, Role: engine.Assert})
 	confirmType = engine.Define(engine.Spec[struct {
-		Message string  `play:"message,required"`
-		Typed   *string `play:"typed"`
+		Message   string  `play:"message,required"`
+		Typed     *string `play:"typed"`
+		AskBefore *string `play:"ask_before"`
 	}, struct{}, struct {
 		By string `play:"answered_by"`
 	}]{Name: "confirm", Doc: "Asks.", Effect: engine.Control, Where: engine.Controller, Role: engine.Confirm})

@@ -229,6 +229,9 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 			return ErrInterrupted
 		}
 		p.emitStart()
+		if err := p.askEarly(ctx, t, s); err != nil {
+			return err
+		}
 		err := p.runTask(ctx, t, engine.InPhase, s)
 		if errors.Is(err, errGone) {
 			if i, err = p.rewind(); err != nil {

@@ -15,6 +15,8 @@ func Confirm() *engine.Type {
 type confirmArgs struct {
 	Message string  `play:"message,required,nosecret" doc:"The question, and its consequences."`
 	Typed   *string `play:"typed,nosecret" doc:"The exact text that the operator must type, so that a dangerous step is not confirmed by habit." default:"yes, which --yes also supplies"`
+
+	AskBefore *string `play:"ask_before,nosecret" doc:"The name of an earlier task that takes long. If the question is known by then, it is asked before that task, and here only if its text has changed. The confirm tasks directly above this one move with it." default:"it is asked here"`
 }
 
 type confirmResults struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -264,18 +265,7 @@ func (w *planWalk) planByRole(ctx context.Context, t *engine.Task, e *Entry, s *
 	case engine.Assert:
 		return w.planAssert(t, e, s)
 	case engine.Confirm:
-		e.Summary = "asks the operator"
-		if msg, _ := e.Args.GetAttr("message").Unmark(); msg.IsKnown() && !msg.IsNull() {
-			e.Summary = prose.OneLine(msg.AsString())
-		}
-		if typed, _ := e.Args.GetAttr("typed").Unmark(); !typed.IsKnown() {
-			e.Details = append(e.Details, engine.Detail{Name: "to be typed", Value: "known during the run"})
-		} else if !typed.IsNull() {
-			e.Details = append(e.Details, engine.Detail{Name: "to be typed", Value: typed.AsString()})
-		}
-		w.noteOwn(t, e)
-		w.plan.Entries = append(w.plan.Entries, *e)
-		return evaluate.WithStatus(evaluate.WithConfirmation(evaluate.PlannedResults(t), e.Args), outcome.OK), nil
+		return w.planConfirm(t, e, s)
 	case engine.Calls:
 		return w.planCall(ctx, t, e, s)
 	}
@@ -286,6 +276,28 @@ func (w *planWalk) planByRole(ctx context.Context, t *engine.Task, e *Entry, s *
 		t = evaluate.LeaveOut(t)
 	}
 	return w.planTask(ctx, t, e, s, hostKnown)
+}
+
+func (w *planWalk) planConfirm(t *engine.Task, e *Entry, s *engine.Scope) (cty.Value, error) {
+	e.Summary = "asks the operator"
+	if msg, _ := e.Args.GetAttr("message").Unmark(); msg.IsKnown() && !msg.IsNull() {
+		e.Summary = prose.OneLine(msg.AsString())
+	}
+	if typed, _ := e.Args.GetAttr("typed").Unmark(); !typed.IsKnown() {
+		e.Details = append(e.Details, engine.Detail{Name: "to be typed", Value: "known during the run"})
+	} else if !typed.IsNull() {
+		e.Details = append(e.Details, engine.Detail{Name: "to be typed", Value: typed.AsString()})
+	}
+	if name, isSet := evaluate.FindAskedBefore(e.Args); isSet {
+		if _, isEarlier := s.Tasks[name]; !isEarlier {
+			err := &engine.ArgError{Arg: evaluate.AskBefore, Text: fmt.Sprintf("No earlier task has the name %q. Write only the name, without \"task.\".", name)}
+			return cty.NilVal, w.stopPlan(nil, evaluate.ArgumentFinding(t, err, e.Address)...)
+		}
+		e.Details = append(e.Details, engine.Detail{Name: "asked before", Value: "task." + name})
+	}
+	w.noteOwn(t, e)
+	w.plan.Entries = append(w.plan.Entries, *e)
+	return evaluate.WithStatus(evaluate.WithConfirmation(evaluate.PlannedResults(t), e.Args), outcome.OK), nil
 }
 
 func (w *planWalk) planAssert(t *engine.Task, e *Entry, s *engine.Scope) (cty.Value, error) {
