@@ -102,9 +102,9 @@ func usually(e *runs.Entry) *Expected {
 	if u.PerGiB > 0 {
 		x.Bytes = e.Bytes
 	}
-	if u.PerGiB > 1 && e.Bytes == 0 { // below that, the size matters little
-		x.Unsure = true
-	}
+	lacksSize := u.PerGiB > 1 && e.Bytes == 0 // below that, the size matters little
+	restsOnSpeed := secondsForData(u, e) > max(u.Seconds, 1)
+	x.Unsure = x.Unsure || lacksSize || restsOnSpeed
 	return x
 }
 

@@ -110,8 +110,12 @@ func TestExpected(t *testing.T) {
 		t.Errorf("a snapshot of unknown size: got %+v, want it to be unsure", got)
 	}
 	save.Bytes = 2 << 30
-	if got := usually(save); got.Unsure || got.Seconds != 17 || got.Bytes != save.Bytes {
-		t.Errorf("a snapshot of 2 GiB: got %+v, want 17 s", got)
+	if got := usually(save); !got.Unsure || got.Seconds != 17 || got.Bytes != save.Bytes {
+		t.Errorf("a snapshot of 2 GiB: got %+v, want very roughly 17 s", got)
+	}
+	save.Bytes = 1 << 20
+	if got := usually(save); got.Unsure {
+		t.Errorf("a small snapshot: got %+v, want it to be sure", got)
 	}
 }
 
