@@ -40,7 +40,7 @@ func (c *cluster) measureClients(ctx context.Context, s setup) (_ []job, err err
 	defer func() {
 		err = errors.Join(err, c.clearHosts(), os.RemoveAll(s.seed()), os.RemoveAll(s.destination()), os.RemoveAll(s.state()))
 	}()
-	if err := errors.Join(s.writeBackupInventory(), c.makeSeed(ctx, s)); err != nil {
+	if err := errors.Join(s.writeBackupInventory(), c.makeSeed(ctx, s, s.ClientsMB*kubernetesKeysPerMB)); err != nil {
 		return nil, err
 	}
 	r := &clientsRun{cluster: c, setup: s}
@@ -149,7 +149,7 @@ func (r *clientsRun) runBesideClients(ctx context.Context, j clientJob, row *not
 	if jobErr != nil {
 		fmt.Fprint(os.Stderr, printed.format())
 	}
-	logErr := r.setup.keepLog(row, printed.format(w.log.listTroubles()...))
+	logErr := r.setup.keepLog(fmt.Sprint(row.Job, "-", row.Cache), printed.format(w.log.listTroubles()...))
 	return errors.Join(jobErr, logErr, r.verify(ctx, j.fault, row))
 }
 
@@ -184,12 +184,12 @@ func (r *clientsRun) verify(ctx context.Context, f fault, row *noticed) error {
 }
 
 // keepLog writes the text to the directory of -logs, if there is one.
-func (s setup) keepLog(row *noticed, text string) error {
+func (s setup) keepLog(name, text string) error {
 	if s.Logs == "" {
 		return nil
 	}
 	if err := os.MkdirAll(s.Logs, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(s.Logs, fmt.Sprintf("%s-%s.log", row.Job, row.Cache)), []byte(text), 0o644)
+	return os.WriteFile(filepath.Join(s.Logs, name+".log"), []byte(text), 0o644)
 }

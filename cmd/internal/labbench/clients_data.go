@@ -34,17 +34,17 @@ func likeKubernetes(source *rand.ChaCha8, i int) (key string, value []byte) {
 	return fmt.Sprintf("/registry/%s/team-%03d/app-%016x", kinds[i%len(kinds)], r.IntN(500), r.Uint64()), value[:size]
 }
 
-// seed is the snapshot from which the part clients forms its cluster.
+// seed is the snapshot from which the parts with gigabytes form their cluster.
 func (s setup) seed() string { return filepath.Join(s.Lab, "seed.db") }
 
-func (c *cluster) makeSeed(ctx context.Context, s setup) error {
+func (c *cluster) makeSeed(ctx context.Context, s setup, keys int) error {
 	if err := c.formWith(ctx, s, 0, nil); err != nil {
 		return err
 	}
 	if err := os.Rename(s.snapshot(), s.seed()); err != nil {
 		return err
 	}
-	return growSnapshot(s.seed(), 0, s.ClientsMB*kubernetesKeysPerMB, likeKubernetes)
+	return growSnapshot(s.seed(), 0, keys, likeKubernetes)
 }
 
 // formFromSeed starts a new cluster with the data of the seed.

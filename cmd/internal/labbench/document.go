@@ -113,6 +113,8 @@ etcdplay also plans, checks the quorum before each change, keeps a run journal, 
 - etcdplay and the script take turns, each from the same state. No host has a copy of etcdplay at the
   beginning. The time is that of the whole command, as the median of its rounds.
 - In a restore, all members are stopped and have their old data, and the snapshot is on the operator's machine.
+- In a recovery of the quorum, all members are stopped, and two have lost their WAL. The recovery and the compressed backup have
+  keys like those of Kubernetes, which compress about 5 to 1.
 
 ## Times
 

@@ -28,7 +28,7 @@ func (c *cluster) measureRandom(ctx context.Context, s setup) ([]job, error) {
 		return nil, err
 	}
 	t.Title = "restore " + s.describeSnapshot() + " that do not compress"
-	return c.runAll(ctx, s, t.over(near, s.rounds(1)), t.over(slow, s.rounds(1)))
+	return c.runAll(ctx, s, t.over(near, s.rounds(3)), t.over(slow, s.rounds(1)))
 }
 
 // measureLarge restores a snapshot, and one of ten times its size, with etcdplay alone. The old data is
@@ -73,8 +73,10 @@ func (s setup) checkRoom(mb int) error {
 
 func (s setup) snapshot() string { return filepath.Join(s.Lab, "snapshot.db") }
 
-func (s setup) describeSnapshot() string {
-	info, err := os.Stat(s.snapshot())
+func (s setup) describeSnapshot() string { return describeFile(s.snapshot()) }
+
+func describeFile(file string) string {
+	info, err := os.Stat(file)
 	if err != nil {
 		return "nothing" // the job then fails
 	}
@@ -96,24 +98,29 @@ func (c *cluster) formWith(ctx context.Context, s setup, keys int, next values) 
 // prepareRestore returns turns that restore a cluster with so many keys from its own snapshot. All members
 // are stopped, and have their old data.
 func (c *cluster) prepareRestore(ctx context.Context, s setup, keys int, next values) (turns, error) {
+	t := c.newRestoreTurns(s, max(keys, historyKeys))
+	t.Script, t.ScriptArgs = "restore.sh", []string{s.snapshot()}
+	t.Args = s.args("run", "restore-v3", "--yes", "--confirm", "lose 0 revisions", "--var", "snapshot="+s.snapshot())
+	if err := c.formWith(ctx, s, keys, next); err != nil {
+		return t, err
+	}
+	return t, c.onAll("systemctl stop etcd-member", "")
+}
+
+// newRestoreTurns returns turns that begin with stopped members and their old data, and end with a new cluster.
+func (c *cluster) newRestoreTurns(s setup, keys int) turns {
 	const putBack = `
 		systemctl kill -s KILL etcd-member; systemctl stop etcd-member; systemctl reset-failed etcd-member
 		for old in /var/lib/etcd.before-*; do
 			[ ! -e "$old" ] || { rm -rf /var/lib/etcd && mv "$old" /var/lib/etcd; } || exit
 		done`
-	t := turns{
-		job:  job{Script: "restore.sh"},
-		Args: s.args("run", "restore-v3", "--yes", "--confirm", "lose 0 revisions", "--var", "snapshot="+s.snapshot()), ScriptArgs: []string{s.snapshot()},
+	return turns{
 		Before: func(context.Context) error {
 			return errors.Join(c.onAll(putBack+forget+forgetUnit, ""), c.configure("sync"))
 		},
 		Watch: s.watchMemory,
-		After: func(ctx context.Context, _ *round) error { return c.allHave(ctx, max(keys, historyKeys)) },
+		After: func(ctx context.Context, _ *round) error { return c.allHave(ctx, keys) },
 	}
-	if err := c.formWith(ctx, s, keys, next); err != nil {
-		return t, err
-	}
-	return t, c.onAll("systemctl stop etcd-member", "")
 }
 
 // allHave is nil if each member is of a restored cluster, and has so many keys.

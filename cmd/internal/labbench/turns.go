@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -80,6 +81,10 @@ func (t turns) run(ctx context.Context, c *cluster, s setup) (job, error) {
 			return t.job, fmt.Errorf("%s, %s, %s: %w", t.Title, t.Line, name, err)
 		}
 		*rounds = append(*rounds, r)
+		logName := strings.ReplaceAll(fmt.Sprintf("%s, %s, %s %d", t.Title, t.Line, name, len(*rounds)), "/", " per ")
+		if err := s.keepLog(logName, readText(filepath.Join(s.Lab, "log"))); err != nil {
+			return t.job, err
+		}
 		fmt.Fprintf(os.Stderr, "%s, %s: %-10s %+v\n", t.Title, t.Line, name, r)
 	}
 	return t.job, nil
