@@ -119,8 +119,8 @@ type Host interface {
 	WriteFile(ctx context.Context, path string, f File) error
 
 	// Mkdir makes the directory and its missing parents, and sets a on the directory
-	// only. If the directory exists, it just sets a. Below directories of another user, root
-	// over SSH gives a new directory to that user.
+	// only. If the directory exists, it just sets a. Below a directory of another user, root
+	// over SSH makes a directory only if a gives it to that user.
 	Mkdir(ctx context.Context, path string, a Attr) error
 
 	// SetAttr sets mode and owner of path. With recursive it also sets the owner, but not

@@ -33,7 +33,7 @@ func keep(ctx context.Context, h engine.Hands, e edit) error {
 		return err
 	}
 	if e.Before == "" {
-		return h.Host.Mkdir(ctx, name, conn.Attr{Mode: 0o700})
+		return h.Host.Mkdir(ctx, name, conn.Attr{Mode: 0o700, Owner: e.Attr.Owner})
 	}
 	if isKept, err := preserve.Keep(ctx, h.Host, e.Path, e.before, name); isKept || err != nil {
 		return err

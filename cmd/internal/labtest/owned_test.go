@@ -54,4 +54,7 @@ printf 'ETCD_DATA_DIR=/srv/etcd/data/default.etcd\nETCD_SNAPSHOT_COUNT=50000\n' 
 	l.shell(4, "install -d -o etcd -g etcd /srv/backups/etcd")
 	l.etcdplay(0, "run", "backup", "--yes", "-i", inventory)
 	l.prints(4, "stat -c %U /srv/backups/etcd/*", "etcd\netcd\n")
+
+	l.etcdplay(0, "run", "move-data", "--yes", "-i", inventory, "--var", "to=/srv/etcd/data/moved", "--var", "members="+hostName(3))
+	l.prints(3, "stat -c %U /srv/etcd/data/moved", "etcd\n")
 }

@@ -130,14 +130,13 @@ func TestSwappedOwnFolder(t *testing.T) {
 			h.Rename(t.Context(), file, file+".moved"),
 			h.Remove(t.Context(), file+".moved", true),
 			h.Mkdir(t.Context(), filepath.Join(dir, "new", "below"), own),
-			h.Mkdir(t.Context(), filepath.Join(dir, "no owner given"), conn.Attr{}),
 			h.Mkdir(t.Context(), dir, own),
 		)
 	}
 	if err := errors.Join(h.Mkdir(t.Context(), dir, own), changeAll()); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"touched", "new", "no owner given"} {
+	for _, name := range []string{"touched", "new"} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Sys().(*syscall.Stat_t).Uid != 65534 {
 			t.Errorf("%s does not belong to the owner of the folder: %v", name, err)
 		}

@@ -317,7 +317,6 @@ makedir() {
 	if [ -n "$rest" ]; then
 		safe "${p%/}/x"
 		# In another user's directory, root could not work in a directory of its own.
-		[ -n "$3" ] || set -- "$1" "$2" "$tree_owner" "$4"
 		[ -z "$tree_owner" ] || [ "$3" = "$tree_owner" ] || [ "$(id -u -- "$3" 2>/dev/null)" = "$tree_owner" ] ||
 			die unsafe "a directory above $1 belongs to another user than root"
 	elif [ "$2$3$4" != 0 ] && [ "$PWD" != "$1" ]; then # a link has led here

@@ -131,7 +131,7 @@ func applyPrepare(ctx context.Context, h engine.Hands, a prepareArgs, s prepareS
 	if !s.Results.Moves || s.Ready {
 		return s.Results, nil
 	}
-	if err := h.Host.Mkdir(ctx, a.To, conn.Attr{}); err != nil {
+	if err := h.Host.Mkdir(ctx, a.To, conn.Attr{Owner: s.Attr.Owner}); err != nil {
 		return s.Results, err
 	}
 	if _, err := (preserve.Directory{Path: a.To, Old: s.Results.From}).Inherit(ctx, h.Host); err != nil {
