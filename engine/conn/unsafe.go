@@ -47,7 +47,7 @@ const firstPersonID = 1000
 
 // FindHome returns the home directory of a folder's owner, if that is a person, and the folder is that directory or in it.
 func FindHome(ctx context.Context, r Reader, owner, folder string) string {
-	said, err := r.Query(ctx, Command{Argv: []string{"getent", "passwd", owner}, Unaffected: true})
+	said, err := r.Query(ctx, Command{Argv: []string{"getent", "passwd", owner}, Unaffected: true, Brief: true})
 	fields := strings.Split(string(said.Stdout), ":") // name, password, ID, group, comment, home, shell
 	if err != nil || len(fields) < 7 {
 		return ""

@@ -73,6 +73,7 @@ const packageAccount = "etcd"
 
 // isTopOfAccount is false for a directory of packageAccount in another one, and for the home directory of a person.
 func isTopOfAccount(ctx context.Context, r conn.Reader, dir string) bool {
+	r = conn.Remember(r) // Resolve has read the parent too
 	real, err := conn.Resolve(ctx, r, dir)
 	if err != nil {
 		return false
