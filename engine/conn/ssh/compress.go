@@ -110,7 +110,7 @@ func (w *blockWriter) Write(block []byte) (int, error) {
 	if _, err := w.to.Write(encoded.bytes); err != nil {
 		return 0, err
 	}
-	w.gain.note(encoded.took, time.Since(begun))
+	w.gain.note(len(encoded.bytes), encoded.took, time.Since(begun))
 	return len(block), nil
 }
 

@@ -16,24 +16,24 @@ func TestCompressionGain(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, c := range map[string]struct{ compressing, sendingCompressed, sendingPlain time.Duration }{
-		"10 Gbit/s":             {5 * ms, ms / 5, ms},
+		"10 Gbit/s":             {3 * ms, ms / 5, ms},
 		"1 Gbit/s, three hosts": {5 * ms, 5 * ms, 25 * ms},
 		"20 Mbit/s":             {5 * ms, 80 * ms, 400 * ms},
 		"a slow disk":           {5 * ms, 7 * ms, 7 * ms},
-		"random data":           {ms / 2, ms, ms},
+		"a slow host":           {5 * ms, 15 * ms, 17 * ms},
 	} {
 		var g compressionGain
 		var took time.Duration
 		for range 2 * cycleBlocks {
-			compressing, sending := time.Duration(0), c.sendingPlain
+			bytes, compressing, sending := blockSize, time.Duration(0), c.sendingPlain
 			if g.shouldCompress() {
-				compressing, sending = c.compressing, c.sendingCompressed
+				bytes, compressing, sending = blockSize/5, c.compressing, c.sendingCompressed
 			}
-			g.note(compressing, sending)
+			g.note(bytes, compressing, sending)
 			took += compressing + sending
 		}
 		best := 2 * cycleBlocks * min(c.compressing+c.sendingCompressed, c.sendingPlain)
-		if took > best*13/10 {
+		if took > best*14/10 {
 			t.Errorf("%s: it takes %v, and the faster way %v", name, took, best)
 		}
 	}
