@@ -6,6 +6,7 @@
 package configure
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -82,7 +83,7 @@ func check(a args) error {
 	if err := a.checkBootstrap(); err != nil {
 		return err
 	}
-	if err := a.checkDataDir(); err != nil {
+	if err := cmp.Or(a.checkDataDir(), a.checkSpaces()); err != nil {
 		return err
 	}
 	if err := a.checkVersion(); err != nil || a.Member != nil {

@@ -3,6 +3,7 @@ package configure
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -41,6 +42,18 @@ func (a args) settings() map[string]string {
 		settings[etcdflags.Name(name)] = strings.TrimSpace(value)
 	}
 	return settings
+}
+
+// checkSpaces refuses a free text with spaces at its ends, which settings would remove. A final line break is what
+// a command prints after its output.
+func (a args) checkSpaces() error {
+	for _, name := range slices.Sorted(maps.Keys(a.Settings)) {
+		value := strings.TrimRight(a.Settings[name], "\r\n")
+		if etcdflags.KindOf(etcdflags.Name(name)) == etcdflags.Text && value != strings.TrimSpace(value) {
+			return &engine.ArgError{Arg: "settings", Text: fmt.Sprintf("The value of %s begins or ends with a space, which not every kind of file can hold. Remove it.", name)}
+		}
+	}
+	return nil
 }
 
 // configure gives the member its settings, and returns the flags whose values differed. Those

@@ -124,5 +124,6 @@ func (c *Configuration) expandSpecifiers(ctx context.Context, w string) string {
 	return strings.NewReplacer(
 		"%%", "%", "%n", c.unit, "%N", name, "%p", prefix, "%i", instance, "%H", c.hostname, "%l", short,
 		"%m", strings.TrimSpace(string(id)), "%t", "/run", "%S", "/var/lib", "%C", "/var/cache", "%L", "/var/log", "%E", "/etc",
+		"%h", "/root", "%u", "root", "%U", "0", "%g", "root", "%G", "0", "%T", "/tmp", "%V", "/var/tmp", // of the manager, not of User=
 	).Replace(w)
 }

@@ -3,8 +3,10 @@ package textedit_test
 import (
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -161,4 +163,20 @@ func listValues(c *etcdunit.Configuration) map[string]string {
 		}
 	}
 	return values
+}
+
+// TestPercentSigns does not rely on our own reading of specifiers: a unit has each sign doubled, and no other file.
+func TestPercentSigns(t *testing.T) {
+	for _, format := range formats {
+		isUnit := slices.Contains([]string{"unit", "drop-in", "Quadlet"}, format.name)
+		for _, flag := range []string{"name", "initial-cluster-token"} {
+			for sign := ' '; sign <= '~'; sign++ {
+				after, err := checkEdit(t, format.unit, format.files, flag, "x%"+string(sign)+"y")
+				isEscaped := slices.ContainsFunc(slices.Collect(maps.Values(after)), func(text string) bool { return strings.Contains(text, "x%%") })
+				if isLetter := unicode.IsLetter(sign) || unicode.IsDigit(sign); isLetter && (err != nil || isEscaped != isUnit) {
+					t.Errorf("%s, %s, %%%c: got %q, %v", format.name, flag, sign, after, err)
+				}
+			}
+		}
+	}
 }

@@ -198,7 +198,8 @@ func (p Place) spell(value string) []string {
 		return p.spellYAML(value)
 	}
 	percent := strings.ReplaceAll(value, "%", "%%")
-	forms := []string{value, percent, strings.ReplaceAll(percent, "$", "$$")}
+	// A unit must get the escaped form, whatever follows the percent sign. No other file is read as this value with it.
+	forms := []string{percent, strings.ReplaceAll(percent, "$", "$$"), value}
 	for _, plain := range slices.Clone(forms) {
 		if p.quote != "'" {
 			forms = append(forms, escapedInQuotes.Replace(plain), escapedForShell.Replace(plain))
