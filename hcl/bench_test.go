@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -93,5 +94,58 @@ func BenchmarkClusters(b *testing.B) {
 			}
 			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/float64(n), "µs/cluster")
 		})
+	}
+}
+
+// BenchmarkGrowth plans chains of locals, and a loop that selects from the results of another. The time for each local
+// or item must not grow with their number.
+func BenchmarkGrowth(b *testing.B) {
+	const head = "playbook \"grow\" {\n  language = 1\n}\n"
+	shapes := map[string]func(n int) string{
+		"locals": func(n int) string {
+			var text strings.Builder
+			text.WriteString("task \"clock\" \"now\" {}\nlocals {\n  l0 = task.now.status\n")
+			for i := range n {
+				fmt.Fprintf(&text, "  l%d = lower(local.l%d)\n", i+1, i)
+			}
+			return fmt.Sprintf("%s}\ntask \"debug\" \"last\" { msg = local.l%d }\n", &text, n)
+		},
+		"items": func(n int) string {
+			var items strings.Builder
+			for i := range n {
+				fmt.Fprintf(&items, "\"k%d\", ", i)
+			}
+			return fmt.Sprintf(`locals { items = { for k in [%s] : k => k } }
+task "debug" "first" {
+  for_each = local.items
+  msg      = each.key
+}
+task "debug" "second" {
+  for_each = local.items
+  when     = task.first[each.key].status == "ok"
+  msg      = "${task.first[each.key].status} ${local.items[each.key]} ${task.first["${each.value}"].status} ${task.first[lower(each.key)].status}"
+}
+`, &items)
+		},
+	}
+	for shape, write := range shapes {
+		for _, n := range []int{300, 3_000} {
+			b.Run(fmt.Sprintf("%s=%d", shape, n), func(b *testing.B) {
+				for b.Loop() {
+					p, found := loadText(head + write(n))
+					if found.HasErrors() {
+						b.Fatal(found)
+					}
+					program, found := p.Bind(demoInventory(b), hcl.Values{}, testRun())
+					if found.HasErrors() {
+						b.Fatal(found)
+					}
+					if plan, err := runs.MakePlan(b.Context(), program, runs.Env{Identity: testRun()}); err != nil || plan.Failed.HasErrors() {
+						b.Fatal(err, plan)
+					}
+				}
+				b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/float64(n), "µs/each")
+			})
+		}
 	}
 }

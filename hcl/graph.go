@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/check"
+	"github.com/etcdplay/etcdplay/hcl/scope"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
@@ -25,13 +26,16 @@ func (p *Playbook) Graph() []Node {
 	nodes := make([]Node, 0, len(p.Tasks))
 	for _, t := range p.Tasks {
 		n := Node{Name: t.Name, Type: t.Task.Type, Phase: t.Phase.Name, Place: t.In}
-		f := taskFinder{p: p, locals: map[string]bool{}}
+		var refs []scope.Reference
 		for _, x := range taskExpressions(t) {
 			if x != nil {
-				f.addReferences(p.usesOf(x).refs)
+				refs = append(refs, p.usesOf(x).refs...)
 			}
 		}
-		for _, name := range f.tasks {
+		if !p.valid { // its locals may have a cycle
+			refs = slices.DeleteFunc(refs, func(r scope.Reference) bool { return r.Root == "local" })
+		}
+		for _, name := range p.listTasks(refs) {
 			if name != t.Name {
 				n.Uses = append(n.Uses, name)
 			}

@@ -24,31 +24,27 @@ func (p *Playbook) usesOf(x *syntax.Expr) *uses {
 		return known.(*uses)
 	}
 	refs := scope.References(x.Expression)
-	found, _ := p.uses.LoadOrStore(x, &uses{refs: refs, tasks: sync.OnceValue(func() []string {
-		f := taskFinder{p: p, locals: map[string]bool{}}
-		f.addReferences(refs)
-		return slices.Clip(f.tasks)
-	})})
+	found, _ := p.uses.LoadOrStore(x, &uses{refs: refs, tasks: sync.OnceValue(func() []string { return p.listTasks(refs) })})
 	return found.(*uses)
 }
 
-// taskFinder collects the tasks that expressions depend on, also through locals.
-type taskFinder struct {
-	p      *Playbook
-	locals map[string]bool
-	tasks  []string
-}
-
-func (f *taskFinder) addReferences(refs []scope.Reference) {
-	for _, r := range refs {
-		switch {
-		case r.Root == "task" && !slices.Contains(f.tasks, r.Name):
-			f.tasks = append(f.tasks, r.Name)
-		case r.Root == "local" && !f.locals[r.Name]:
-			f.locals[r.Name] = true
-			if x := f.p.Local(r.Name); x != nil {
-				f.addReferences(f.p.usesOf(x).refs)
+// listTasks takes the tasks of each local from that local's own list, so a chain of locals is followed once. The locals
+// must have no cycle, which loading refuses.
+func (p *Playbook) listTasks(refs []scope.Reference) (tasks []string) {
+	isListed := map[string]bool{}
+	add := func(names ...string) {
+		for _, name := range names {
+			if !isListed[name] {
+				tasks, isListed[name] = append(tasks, name), true
 			}
 		}
 	}
+	for _, r := range refs {
+		if r.Root == "task" {
+			add(r.Name)
+		} else if x := p.Local(r.Name); r.Root == "local" && x != nil {
+			add(p.usesOf(x).Tasks()...)
+		}
+	}
+	return slices.Clip(tasks)
 }

@@ -54,19 +54,20 @@ func isCheap(x hclsyntax.Expression) bool {
 	return false
 }
 
-// isSelection reports whether an expression only selects from an existing value, as in
-// task.a[each.key].path. The size of the whole does not matter then: a loop over the results
+// listKeys returns the computed keys of an expression that only selects from an existing value, as
+// task.a[lower(each.key)].path does. The size of the whole does not matter then: a loop over the results
 // of another loop would otherwise measure all of them in each round.
-func isSelection(x hclsyntax.Expression) bool {
+func listKeys(x hclsyntax.Expression) (keys []hclsyntax.Expression, isSelection bool) {
 	switch x := x.(type) {
 	case *hclsyntax.ScopeTraversalExpr:
-		return true
+		return nil, true
 	case *hclsyntax.RelativeTraversalExpr:
-		return isSelection(x.Source)
+		return listKeys(x.Source)
 	case *hclsyntax.IndexExpr:
-		return isSelection(x.Collection) && isCheap(x.Key)
+		keys, isSelection = listKeys(x.Collection)
+		return append(keys, x.Key), isSelection
 	}
-	return false
+	return nil, false
 }
 
 func tooLarge(at hcl.Range, detail string) hcl.Diagnostics {
@@ -120,7 +121,8 @@ func (m *meter) measure(x hclsyntax.Expression, ctx *hcl.EvalContext, outermost 
 		return
 	}
 	m.left -= 8
-	if isSelection(x) {
+	if keys, isSelection := listKeys(x); isSelection {
+		m.measureAll(keys, ctx)
 		m.measureValue(x, ctx)
 		return
 	}
