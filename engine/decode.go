@@ -6,6 +6,8 @@ import (
 	"reflect"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // decodeInto fills the struct from an object of its type, and returns the names
@@ -54,7 +56,7 @@ func decodeValue(v cty.Value, into reflect.Value) error {
 		if t != cty.String {
 			return fmt.Errorf("got %s, want a string", t.FriendlyName())
 		}
-		into.SetString(v.AsString())
+		into.SetString(input.Restore(v.AsString()))
 	case reflect.Bool:
 		if t != cty.Bool {
 			return fmt.Errorf("got %s, want a bool", t.FriendlyName())

@@ -77,7 +77,7 @@ func argsOf(t reflect.Type) ([]Arg, error) {
 				a.NoSecret = true
 			case "secret":
 				a.Secret = true
-			case string(Duration), string(Mode), string(AbsPath), string(URL), string(SHA256),
+			case string(Duration), string(Lifetime), string(Mode), string(AbsPath), string(URL), string(SHA256),
 				string(UnitName), string(FileName), string(MemberID):
 				if a.Kind != AnyString {
 					return fmt.Errorf("two kinds, %s and %s", a.Kind, flag)

@@ -207,6 +207,7 @@ type Kind string
 const (
 	AnyString Kind = ""
 	Duration  Kind = "duration" // "90s", "5m": Go syntax, above zero
+	Lifetime  Kind = "lifetime" // a Duration that may be years, as of a certificate
 	Mode      Kind = "mode"     // "0644": four octal digits
 	AbsPath   Kind = "abspath"  // absolute, clean, not "/"
 	URL       Kind = "url"

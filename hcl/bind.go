@@ -35,6 +35,7 @@ func (p *Playbook) Bind(inv *inventory.Inventory, v Values, id engine.Identity) 
 	if !p.valid {
 		return nil, found
 	}
+	found = append(found, p.checkLiterals(map[*syntax.Expr]bool{})...)
 	b, more := newBinder(inv, v.Cluster)
 	if found = append(found, more...); more.HasErrors() {
 		return nil, found

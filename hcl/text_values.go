@@ -11,8 +11,8 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/etcdflags"
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -25,7 +25,7 @@ import (
 func (a *assigner) assignText(v *check.Variable, source, text string) {
 	val, err := a.parseText(v, source, text)
 	if err == nil {
-		val, err = check.Assign(v, val)
+		val, err = a.acceptValue(v, val, spellOut(v, text))
 	}
 	var hosts unknownHostError
 	switch {
@@ -43,6 +43,14 @@ func (a *assigner) assignText(v *check.Variable, source, text string) {
 	}
 	a.given[v.Name] = engine.Input{Name: v.Name, Value: val, Source: strings.TrimSuffix(source, " "+v.Name), Sensitive: v.Sensitive}
 	a.origins[v.Name] = origin{name: source}
+}
+
+// spellOut returns the text with the characters that the value will have.
+func spellOut(v *check.Variable, text string) string {
+	if v.Type == cty.String || !strings.Contains(text, `"`) {
+		return text
+	}
+	return withoutEscapes(text)
 }
 
 // textExample says how to write a value of a type as plain text; for a type without an
@@ -72,9 +80,8 @@ func isListOf(ty, element cty.Type) bool {
 	return (ty.IsListType() || ty.IsSetType()) && ty.ElementType().Equals(element)
 }
 
-// parseText converts plain text to the type of the variable. A string is used as it is, and
-// hosts are their names. Anything else is an expression. A list can also be plain words:
-// a shell removes the quotes of ["a","b"].
+// parseText converts plain text to the type of the variable. A string is used as it is, and hosts are their names.
+// Anything else is an expression, or else plain words as in plain_text.go: a shell removes the quotes of ["a","b"].
 func (a *assigner) parseText(v *check.Variable, source, text string) (cty.Value, error) {
 	if v.Type == cty.String {
 		if strings.ContainsRune(text, 0) {
@@ -82,86 +89,105 @@ func (a *assigner) parseText(v *check.Variable, source, text string) (cty.Value,
 		}
 		return cty.StringVal(text), nil
 	}
-	words, plain := splitWords(text)
+	words, isPlain := splitWords(text)
 	var noHost error
-	if plain && (v.Type.Equals(eval.HostType) || isListOf(v.Type, eval.HostType)) {
+	if isPlain && (v.Type.Equals(eval.HostType) || isListOf(v.Type, eval.HostType)) {
 		hosts, err := a.hostsFromWords(v.Type, words)
 		if err == nil {
 			return hosts, nil
 		}
 		noHost = err
 	}
-	x, found := syntax.ParseExpression(source, []byte(text))
-	val := cty.NilVal
-	if !found.HasErrors() {
-		val, found = a.evaluateConstant(x)
-	}
-	isList := !found.HasErrors() && !val.Type().IsPrimitiveType()
+	x, val, found := a.readExpression(source, text)
+	isExpression := !found.HasErrors()
+	isCollection := isExpression && !val.Type().IsPrimitiveType()
+	// A name such as cluster.local is a word, unless the inventory has a value for it, or is not known.
+	mayBeReference := refersToInventory(x) && (isExpression || a.inv == nil)
+	isWords := isPlain && len(words) > 0 && !isCollection && !mayBeReference
 	switch {
-	case noHost != nil && found.HasErrors():
+	case noHost != nil && !isExpression:
 		return cty.NilVal, noHost
-	case plain && len(words) > 0 && !isList && !refersToInventory(x) && isListOf(v.Type, cty.String):
-		var list []cty.Value
-		for _, w := range words {
-			list = append(list, cty.StringVal(w))
-		}
-		return cty.TupleVal(list), nil
-	case plain && len(words) > 0 && !isList && (isListOf(v.Type, cty.Number) || isListOf(v.Type, cty.Bool)):
-		if x, ds := syntax.ParseExpression(source, []byte("["+strings.Join(words, ",")+"]")); !ds.HasErrors() {
-			val, found = a.evaluateConstant(x)
-		}
-	}
-	if v.Type.Equals(cty.Map(cty.String)) {
-		if m, ok := mapOfStrings(text, val, !found.HasErrors()); ok {
-			return m, nil
+	case v.Type.Equals(cty.Map(cty.String)) && isCollection:
+		return mapOfExpression(v, text, x, val)
+	case v.Type.Equals(cty.Map(cty.String)):
+		entries, err := splitEntries(text, v.Sensitive)
+		return mapOfEntries(entries), explainText(v, text, err)
+	case isWords && isListOf(v.Type, cty.String):
+		return cty.TupleVal(lists.Map(words, cty.StringVal)), explainText(v, text, checkSecretWords(text, words, v.Sensitive))
+	case isWords && (isListOf(v.Type, cty.Number) || isListOf(v.Type, cty.Bool)):
+		if _, list, ds := a.readExpression(source, "["+strings.Join(words, ",")+"]"); !ds.HasErrors() {
+			return list, nil
 		}
 	}
-	if !found.HasErrors() {
+	if isExpression {
 		return a.hostsByName(v, val)
+	}
+	detail := found[0].Detail
+	if v.Sensitive {
+		detail = "Write it as an HCL expression."
+	}
+	return cty.NilVal, fmt.Errorf("%s cannot be read as %s. %s", showText(v, text), eval.TypeName(v.Type), textExample(v.Type, detail))
+}
+
+// readExpression returns an expression and its value. The expression is nil if the text is none.
+func (a *assigner) readExpression(source, text string) (hclsyntax.Expression, cty.Value, engine.Diagnostics) {
+	x, found := syntax.ParseExpression(source, []byte(text))
+	if found.HasErrors() {
+		return nil, cty.NilVal, found
+	}
+	val, found := a.evaluateConstant(x)
+	return x, val, found
+}
+
+// explainText makes an error of why a text breaks the grammar, which may be nil.
+func explainText(v *check.Variable, text string, why error) error {
+	if why == nil {
+		return nil
+	}
+	return fmt.Errorf("%s cannot be read as %s: %w. %s", showText(v, text), eval.TypeName(v.Type), why, textExample(v.Type, ""))
+}
+
+func showText(v *check.Variable, text string) string {
+	if v.Sensitive {
+		return "the value"
 	}
 	if text = secret.Mask(text); len(text) > 60 {
 		text = strings.ToValidUTF8(text[:60], "") + "..."
 	}
-	text = fmt.Sprintf("%q", text)
-	if v.Sensitive {
-		text, found[0].Detail = "the value", "Write it as an HCL expression."
-	}
-	return cty.NilVal, fmt.Errorf("%s cannot be read as %s. %s", text, eval.TypeName(v.Type), textExample(v.Type, found[0].Detail))
+	return fmt.Sprintf("%q", text)
 }
 
-// pairForm matches one entry of a map in plain words.
-var pairForm = lazyregexp.New(`^\s*([\w.-]+)\s*=\s*([^"{}]*?)\s*$`)
+// mapOfExpression returns a map of strings in which numbers and truth values need no quotes. Such a value must be
+// written as the string that it becomes: 007 would lose its zeros, and 2026-12-24 would be a subtraction.
+func mapOfExpression(v *check.Variable, text string, x hclsyntax.Expression, val cty.Value) (cty.Value, error) {
+	converted, err := convert.Convert(val, cty.Map(cty.String))
+	if err != nil || !converted.IsWhollyKnown() || converted.IsNull() {
+		return val, nil // check.Assign says what is wrong
+	}
+	object, isObject := x.(*hclsyntax.ObjectConsExpr)
+	if !isObject {
+		return converted, nil
+	}
+	source := input.Text([]byte(text))
+	for _, item := range object.Items {
+		value, found := item.ValueExpr.Value(nil)
+		if found.HasErrors() || value.Type() != cty.Number {
+			continue
+		}
+		asText, _ := convert.Convert(value, cty.String) // every number has a text
+		if asText.AsString() != string(item.ValueExpr.Range().SliceBytes(source)) {
+			return cty.NilVal, explainText(v, text, errors.New("a value without quotes would be changed, because it is taken for a number"))
+		}
+	}
+	return converted, nil
+}
 
-// mapOfStrings returns a map of strings. Its text can be an expression, in which numbers and
-// truth values need no quotes, or plain words such as a=b,c=d. Then a part without a name
-// belongs to the value before it, as in log-outputs=stderr,/var/log/etcd.log.
-// So does an option of a flag of etcd, as in auth-token=jwt,pub-key=FILE.
-func mapOfStrings(text string, val cty.Value, isExpression bool) (cty.Value, bool) {
-	if isExpression {
-		m, err := convert.Convert(val, cty.Map(cty.String))
-		return m, err == nil && m.IsWhollyKnown() && !m.IsNull()
+func mapOfEntries(entries map[string]string) cty.Value {
+	values := map[string]cty.Value{}
+	for name, value := range entries {
+		values[name] = cty.StringVal(value)
 	}
-	text = strings.TrimSpace(text)
-	if strings.HasPrefix(text, "{") && strings.HasSuffix(text, "}") {
-		text = text[1 : len(text)-1]
-	}
-	values, name := map[string]cty.Value{}, ""
-	for part := range strings.SplitSeq(text, ",") {
-		m := pairForm.FindStringSubmatch(part)
-		if m != nil && etcdflags.IsOptionOf(name, m[1]) {
-			m = nil
-		}
-		switch {
-		case m != nil && values[m[1]] == cty.NilVal:
-			name = m[1]
-			values[name] = cty.StringVal(m[2])
-		case m != nil, name == "", strings.ContainsAny(part, `"{}`):
-			return cty.NilVal, false
-		default:
-			values[name] = cty.StringVal(values[name].AsString() + "," + strings.TrimSpace(part))
-		}
-	}
-	return cty.MapVal(values), true
+	return cty.ObjectVal(values)
 }
 
 // refersToInventory reports whether an expression, which may be nil, names something of
@@ -197,37 +223,4 @@ func (a *assigner) hostsFromWords(ty cty.Type, words []string) (cty.Value, error
 		return list[0], nil
 	}
 	return cty.TupleVal(list), nil
-}
-
-// wordForm matches one word of a list, in quotes or without. hostForm matches a host as the
-// command vars prints it, also after a shell removed the quotes.
-var (
-	wordForm = lazyregexp.New(`^(?:"([^"\\{]*)"|'([^']*)'|([^\s"'“”„‘’(){}\[\]]+))$`)
-	hostForm = lazyregexp.New(`^host\[\s*([^\[\]]+?)\s*\]$`)
-)
-
-// splitWords returns the words in a text such as a,b or [a, "b"] or host["a"]. ok is false
-// if the text has anything else in it.
-func splitWords(text string) (words []string, ok bool) {
-	text = strings.TrimSpace(text)
-	if inner, found := strings.CutPrefix(text, "["); found {
-		if text, ok = strings.CutSuffix(inner, "]"); !ok {
-			return nil, false
-		}
-	}
-	for part := range strings.SplitSeq(text, ",") {
-		part = strings.TrimSpace(part)
-		if part == "" {
-			continue
-		}
-		if m := hostForm.FindStringSubmatch(part); m != nil {
-			part = m[1]
-		}
-		m := wordForm.FindStringSubmatch(part)
-		if m == nil {
-			return nil, false
-		}
-		words = append(words, m[1]+m[2]+m[3])
-	}
-	return words, true
 }

@@ -167,6 +167,12 @@ func (a *assigner) assignFile(path string) {
 		a.unreadFile = true
 		return
 	}
+	if strings.HasSuffix(path, ".json") {
+		a.add(diag.Bare(diag.FileJSON, "JSON is not supported",
+			"%s: a file for --vars-file is written in HCL. Write a line NAME = VALUE for each variable, in a file with the extension .hcl. Strings, lists and maps can stay as they are in JSON.", path))
+		a.unreadFile = true
+		return
+	}
 	a.p.loader.sources[path] = src // for findings of the parser
 	file, found := syntax.Parse(path, src)
 	if found.HasErrors() {
@@ -205,8 +211,9 @@ func (a *assigner) assignFile(path string) {
 			a.given[v.Name] = engine.Input{Name: v.Name}
 			continue
 		}
+		changed, _ := findChangedLiteral(at.Expr, file.Source)
 		if val, err = a.hostsByName(v, val); err == nil {
-			val, err = check.Assign(v, val)
+			val, err = a.acceptValue(v, val, changed)
 		}
 		if err != nil {
 			code, summary := diag.VariableValue, "Unsuitable value for variable"
@@ -219,6 +226,26 @@ func (a *assigner) assignFile(path string) {
 		a.given[v.Name] = engine.Input{Name: v.Name, Value: val, Source: source, Sensitive: v.Sensitive}
 		a.origins[v.Name] = origin{at: diag.Range(at.Expr.Range())}
 	}
+}
+
+// acceptValue converts a value that a person has given to the type of its variable. text is how it was written.
+func (a *assigner) acceptValue(v *check.Variable, val cty.Value, text string) (cty.Value, error) {
+	if err := a.checkUnchanged(v, text); err != nil {
+		return cty.NilVal, err
+	}
+	val, err := check.Assign(v, val)
+	if err != nil || !v.NeedsElements {
+		return val, err
+	}
+	plain, _ := val.Unmark()
+	if !plain.IsKnown() || plain.IsNull() || !plain.CanIterateElements() || plain.LengthInt() > 0 {
+		return val, nil
+	}
+	remedy := "Name at least one."
+	if v.Default != cty.NilVal {
+		remedy = "Name at least one, or leave out the variable to get its default."
+	}
+	return cty.NilVal, errors.New("the list is empty, so there would be nothing to do. A shell variable may be unset. " + remedy)
 }
 
 // evaluateConstant returns the value of an expression that can refer only to host, group

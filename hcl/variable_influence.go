@@ -52,6 +52,8 @@ const (
 	setsConditions           // preconditions, postconditions, assertions and until
 	setsBranches             // a when, which may check the present or choose a host
 	setsChoices              // hosts, rounds, arguments and all else
+	setsData                 // rounds, and arguments that are not only text for people
+	setsOutputs
 )
 
 func (p *Playbook) influenceOf(variable string) influence {
@@ -65,7 +67,7 @@ func (p *Playbook) influenceOf(variable string) influence {
 			f.addTask(t.Task)
 		}
 		for _, o := range p.Playbook.Playbook.Outputs {
-			f.add(setsChoices, o.Value)
+			f.add(setsChoices|setsOutputs, o.Value)
 		}
 		p.influences = f.variables
 	})
@@ -81,7 +83,8 @@ type influenceFinder struct {
 func (f *influenceFinder) addTask(t *syntax.Task) {
 	f.add(setsTimeouts, t.Timeout)
 	f.add(setsBranches, t.When)
-	f.add(setsChoices, t.On, t.OnEach, t.Parallel, t.Become, t.ForEach)
+	f.add(setsChoices, t.On, t.OnEach, t.Parallel, t.Become)
+	f.add(setsChoices|setsData, t.ForEach)
 	for _, c := range slices.Concat(t.Pre, t.Post) {
 		f.add(setsConditions, c.Condition)
 	}
@@ -97,8 +100,10 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 		case engine.RoleOf(t.Type) == engine.Assert && arg.Name == "error_message":
 		case engine.RoleOf(t.Type) == engine.Assert:
 			f.add(setsConditions, arg)
-		default:
+		case engine.RoleOf(t.Type) == engine.Confirm, t.Type == "debug":
 			f.add(setsChoices, arg)
+		default:
+			f.add(setsChoices|setsData, arg)
 		}
 	}
 }
@@ -106,9 +111,13 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 func (f *influenceFinder) addPassed(callee *Playbook, with *syntax.Expr) {
 	items, computed := f.p.listPassed(with)
 	for _, item := range items {
-		f.add(callee.influenceOf(item.Name), item)
+		found := callee.influenceOf(item.Name)
+		if found&setsOutputs != 0 { // which the caller may use for anything
+			found |= setsData
+		}
+		f.add(found, item)
 	}
-	f.add(setsChoices, computed...)
+	f.add(setsChoices|setsData, computed...)
 }
 
 // listPassed returns the values of a call, each named for its variable. It can tell them apart in an object, a local,

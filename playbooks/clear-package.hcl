@@ -73,13 +73,13 @@ phase "give_up" {
     typed   = "give up ${join(",", local.given_up)}"
   }
 
-  task "directory" "backup_dir" { path = var.backup_dir }
+  task "directory" "backup_dir" { path = trimsuffix(var.backup_dir, "/") }
 
   task "etcd_snapshot_save" "save" {
     on_each  = [for name in local.given_up : host[name]]
     endpoint = task.package[target.name].endpoint
     direct   = true
-    path     = "${var.backup_dir}/${target.name}-given-up-${run.id}.db"
+    path     = "${trimsuffix(var.backup_dir, "/")}/${target.name}-given-up-${run.id}.db"
   }
 }
 

@@ -14,6 +14,8 @@ variable "members" {
   type        = list(host)
   default     = null
   description = "The hosts whose members are defragmented. Default: all members of the running cluster."
+
+  needs_elements = true
 }
 
 variable "min_free" {

@@ -9,6 +9,8 @@ headline { text = "install the certificates of ${join(", ", var.hosts[*].name)}"
 variable "hosts" {
   type        = list(host)
   description = "The hosts, each with the URLs and the server_tls that its member is going to have. A side (clients or peers) without a certificate file is skipped."
+
+  needs_elements = true
 }
 
 include "certificates/first-options" {}

@@ -147,7 +147,7 @@ phase "stop" {
 
   # 2. etcdctl backup
   task "etcd2_backup" "backup" {
-    backup_dir = "${var.backup_dir}/${run.id}"
+    backup_dir = "${trimsuffix(var.backup_dir, "/")}/${run.id}"
     etcdctl    = var.etcdctl
   }
 }

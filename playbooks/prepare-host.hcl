@@ -9,6 +9,8 @@ headline { text = "install what ${join(", ", var.hosts[*].name)} would need to r
 variable "hosts" {
   type        = list(host)
   description = "The hosts to prepare."
+
+  needs_elements = true
 }
 
 variable "like" {

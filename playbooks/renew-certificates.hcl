@@ -23,6 +23,8 @@ variable "hosts" {
   type        = list(host)
   default     = null
   description = "The hosts that get new certificates. Default: all members."
+
+  needs_elements = true
 }
 
 variable "own" {

@@ -45,7 +45,7 @@ variable "stale_ok" {
 
 locals {
   node     = coalesce(var.node, [for h in cluster.members : h if h.name == task.member.host]...)
-  snapshot = "${var.backup_dir}/${cluster.name}-${run.id}.db"
+  snapshot = "${trimsuffix(var.backup_dir, "/")}/${cluster.name}-${run.id}.db"
   lacking  = [for m in task.health.members : m.host if contains(task.health.lacking, m.name)]
   complete = [for m in task.health.members : m.host if m.serves && m.host != "" && !contains(local.lacking, m.host)]
 }
@@ -73,13 +73,13 @@ phase "save" {
   task "directory" "node_dir" {
     on   = local.node
     when = !var.to_controller
-    path = var.backup_dir
+    path = trimsuffix(var.backup_dir, "/")
   }
 
   task "directory" "controller_dir" {
     on   = localhost
     when = var.to_controller
-    path = var.backup_dir
+    path = trimsuffix(var.backup_dir, "/")
   }
 
   task "etcd_snapshot_save" "to_node" {

@@ -49,7 +49,7 @@ var layers = []layer{
 	{path: secrets},
 	{path: commands},
 	{path: machines, ours: []string{"engine", "engine/world"}},
-	{path: reader, ours: []string{"engine/size"}},
+	{path: reader, ours: []string{"engine/size"}, others: []string{"golang.org/x/text"}},
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/etcdflags", others: []string{"github.com/agext/levenshtein"}},

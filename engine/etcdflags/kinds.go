@@ -105,6 +105,13 @@ func Membership(flag string) string {
 	return ""
 }
 
+// TakesCommas reports whether the value of a flag can have several parts, with commas between them.
+func TakesCommas(flag string) bool {
+	name := Name(flag)
+	const others = "auth-token cors discovery-endpoints feature-gates host-whitelist initial-cluster log-package-levels"
+	return KindOf(name) == List || strings.HasSuffix(name, "-urls") || slices.Contains(strings.Fields(others), name)
+}
+
 // IsOptionOf reports whether NAME=VALUE is a part of the value of a flag, after a comma, and not another
 // flag: feature-gates=A=true,B=true, or auth-token=jwt,pub-key=FILE. The flag is written as for Name.
 func IsOptionOf(flag, name string) bool {

@@ -60,6 +60,14 @@ func describeNonPEM(text []byte) string {
 		return ": it begins with a byte order mark, which etcd does not accept; save it as UTF-8 without one"
 	case block != nil:
 		return fmt.Sprintf(": it contains %q", block.Type)
+	case bytes.Contains(text, []byte("----------BEGIN ")):
+		return ": two blocks are joined without a line break; put each -----BEGIN on a line of its own"
+	case bytes.Count(text, []byte("-----BEGIN ")) > bytes.Count(text, []byte("-----END ")):
+		return ": it is truncated, since the line with -----END is missing; copy the whole file again"
+	case bytes.Contains(text, []byte("-----BEGIN ")) && !bytes.Contains(bytes.TrimSpace(text), []byte("\n")):
+		return ": it is on one line; restore its line breaks, which a copy through JSON or a variable may have lost"
+	case bytes.Contains(text, []byte("-----BEGIN ")):
+		return ": the text between -----BEGIN and -----END is damaged; copy the whole file again"
 	case notDER == nil:
 		return ": it contains a certificate in DER format; convert it with openssl x509 -inform DER"
 	case bytes.IndexByte(text, 0) >= 0:

@@ -53,6 +53,9 @@ func ConvertArgument(t *engine.Type, a engine.Arg, x *syntax.Expr, v cty.Value) 
 			return unsuitable(err)
 		}
 	}
+	if plain, marks := out.Unmark(); a.Kind == engine.Lifetime && plain.IsKnown() && plain.Type() == cty.String {
+		out = cty.StringVal(eval.InHours(plain.AsString())).WithMarks(marks)
+	}
 	return out, nil
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
+
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 func encodingFunctions() []Function {
@@ -51,7 +53,7 @@ const sumOfEtcd = "c38cbd92fce41312f3fbdce60510013b7f0d4004a03b45c8e762f98f1ed40
 
 func base64Encode() function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		return cty.StringVal(base64.StdEncoding.EncodeToString([]byte(args[0].AsString()))), nil
+		return cty.StringVal(base64.StdEncoding.EncodeToString([]byte(input.Restore(args[0].AsString())))), nil
 	}, param("text", cty.String))
 }
 
@@ -70,7 +72,7 @@ func base64Decode() function.Function {
 
 func sha256Sum() function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		sum := sha256.Sum256([]byte(args[0].AsString()))
+		sum := sha256.Sum256([]byte(input.Restore(args[0].AsString())))
 		return cty.StringVal(hex.EncodeToString(sum[:])), nil
 	}, param("text", cty.String))
 }

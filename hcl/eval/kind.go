@@ -33,6 +33,8 @@ func CheckKind(kind engine.Kind, enum []string, s string) error {
 	case engine.Duration:
 		_, err := ParseDuration(s)
 		return err
+	case engine.Lifetime:
+		return checkLifetime(s)
 	case engine.Mode:
 		return checkMode(s)
 	case engine.AbsPath:
@@ -71,6 +73,8 @@ func ParseDuration(s string) (time.Duration, error) {
 	switch {
 	case err != nil && durationForm().MatchString(s):
 		return 0, inputErrorf("%s is longer than 720h, the maximum.", quote(s))
+	case err != nil && InHours(s) != s:
+		return 0, inputErrorf("%s counts days, but the largest unit here is the hour. Write %s.", quote(s), quote(InHours(s)))
 	case err != nil:
 		return 0, inputError(quote(s) + ` is not a duration. Write for example "30s", "5m" or "1h30m".`)
 	case d <= 0:
@@ -79,6 +83,23 @@ func ParseDuration(s string) (time.Duration, error) {
 		return 0, inputError(quote(s) + ` is longer than 720h, the maximum.`)
 	}
 	return d, nil
+}
+
+// InHours converts a number of days, such as 365d, to Go's syntax. Any other text stays as it is.
+func InHours(s string) string {
+	digits, isDays := strings.CutSuffix(s, "d")
+	days, err := strconv.ParseUint(digits, 10, 16)
+	if !isDays || err != nil {
+		return s
+	}
+	return fmt.Sprint(24*days, "h")
+}
+
+func checkLifetime(s string) error {
+	if d, err := time.ParseDuration(InHours(s)); err != nil || d <= 0 {
+		return inputError(quote(s) + ` is not a duration above zero. Write for example "365d" or "720h".`)
+	}
+	return nil
 }
 
 func durationForm() *regexp.Regexp {

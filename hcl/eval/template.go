@@ -319,7 +319,7 @@ func textFile(files *Templates, dir string) function.Function {
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
-		return cty.StringVal(text), nil
+		return cty.StringVal(input.Protect(text)), nil
 	}, param("path", cty.String))
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
 func installFields() []field {
@@ -72,7 +73,7 @@ func checkFileName(s string) string {
 }
 
 func checkValidity(s string) string {
-	if d, err := time.ParseDuration(s); err != nil || d < 2*time.Hour {
+	if d, err := time.ParseDuration(eval.InHours(s)); err != nil || d < 2*time.Hour {
 		return quoted(s) + " is not a duration of two hours or more. A year is 8760h."
 	}
 	return ""
@@ -98,7 +99,7 @@ func (r *reader) readCertificates(b *hclsyntax.Block, place diag.Place) *engine.
 	required, isStated := o.values["client_cert_auth"]
 	return &engine.Certificates{
 		CAFile: r.localPath(o, "ca_file"), CAKeyFile: r.localPath(o, "ca_key_file"), Directory: r.localPath(o, "directory"),
-		SignCommand: o.stringOr("sign_command", ""), ValidFor: o.stringOr("valid_for", ""), Names: o.stringList("names"),
+		SignCommand: o.stringOr("sign_command", ""), ValidFor: eval.InHours(o.stringOr("valid_for", "")), Names: o.stringList("names"),
 		ClientCertAuth: isStated && required.True(),
 	}
 }

@@ -364,6 +364,8 @@ func kindWord(kind string) string {
 	switch engine.Kind(kind) {
 	case engine.Duration:
 		return `duration: "30s", "5m", "1h30m"`
+	case engine.Lifetime:
+		return `duration: "720h", "365d"`
 	case engine.Mode:
 		return `four octal digits: "0644"`
 	case engine.AbsPath:

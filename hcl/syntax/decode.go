@@ -78,7 +78,7 @@ func (d *decoder) checkFile(f *File) {
 
 func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 	place := diag.Place{In: blockTitle(b)}
-	o := d.openBlock(b, place, "type", "default", "description", "sensitive", "nullable", "deprecated")
+	o := d.openBlock(b, place, "type", "default", "description", "sensitive", "nullable", "needs_elements", "deprecated")
 	o.allowBlocks("validation")
 	labels, ok := o.requireLabels("NAME")
 	if !ok {
@@ -93,6 +93,7 @@ func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 	v.Description, _ = o.stringArgument("description")
 	v.Sensitive = o.boolArgument("sensitive")
 	v.Nullable = o.boolArgument("nullable") || o.attrs["nullable"] == nil && v.Default != nil && v.Default.Text() == "null"
+	v.NeedsElements = o.boolArgument("needs_elements")
 	v.Deprecated, _ = o.stringArgument("deprecated")
 	for _, inner := range b.Body.Blocks {
 		if inner.Type == "validation" {

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -41,6 +42,9 @@ type File struct {
 // that is nested too deeply is refused, since the parser would overflow the stack and
 // end the process. File is nil if there is a finding.
 func Parse(filename string, src []byte) (*File, engine.Diagnostics) {
+	if strings.HasSuffix(filename, ".json") && len(bytes.Trim(input.Decode(src), " \t\r\n\x00")) == 0 {
+		return nil, engine.Diagnostics{diag.Bare(diag.FileJSON, "Empty file", "%s is empty. If it was a saved plan, save the plan again.", filename)}
+	}
 	if strings.HasSuffix(filename, ".json") {
 		return nil, engine.Diagnostics{diag.Bare(diag.FileJSON, "JSON is not supported",
 			"%s: etcdplay reads only the native syntax of HCL, since JSON does not keep the order of different blocks. Write the file in HCL, with the extension .hcl.", filename)}

@@ -51,20 +51,21 @@ type Expr struct {
 
 // Variable is a variable block. Type and Default are nil if they are not written.
 type Variable struct {
-	Name        string
-	File        *File
-	Block       *hclsyntax.Block
-	Type        *Expr
-	Default     *Expr
-	Preset      bool // the default is from the presets of a site playbook
-	Description string
-	Sensitive   bool
-	Nullable    bool
-	Deprecated  string
-	Validations []*Condition
-	Range       hcl.Range
-	NameRange   hcl.Range
-	Place       diag.Place
+	Name          string
+	File          *File
+	Block         *hclsyntax.Block
+	Type          *Expr
+	Default       *Expr
+	Preset        bool // the default is from the presets of a site playbook
+	Description   string
+	Sensitive     bool
+	Nullable      bool
+	NeedsElements bool // if a person gives it
+	Deprecated    string
+	Validations   []*Condition
+	Range         hcl.Range
+	NameRange     hcl.Range
+	Place         diag.Place
 }
 
 // Local is one argument of a locals block.

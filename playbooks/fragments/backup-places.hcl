@@ -2,6 +2,8 @@ variable "places" {
   type        = list(string)
   default     = null
   description = "The names of the backup blocks in the inventory to use. Default: all."
+
+  needs_elements = true
 }
 
 locals {

@@ -64,8 +64,8 @@ type stageArgs struct {
 	SignCommand  *string  `play:"sign_command,nosecret" default:"none" doc:"A command for /bin/sh on this machine. It gets the CSR on stdin, and names and key usages in ETCDPLAY_CERT_*. It prints the certificate."`
 	CAFile       *string  `play:"ca_file,nosecret" default:"none" doc:"The CA certificate, on this machine. It has to be the issuer of all certificates."`
 	CAKeyFile    *string  `play:"ca_key_file,nosecret" default:"none" doc:"The private key of the CA, on this machine."`
-	ValidFor     *string  `play:"valid_for,duration" default:"as long as the old one, at least a year" doc:"How long a signed certificate is valid."`
-	KeepFor      *string  `play:"keep_for,duration" default:"none stays" doc:"An existing certificate is kept if it passes all checks and is valid for this long."`
+	ValidFor     *string  `play:"valid_for,lifetime" default:"as long as the old one, at least a year" doc:"How long a signed certificate is valid."`
+	KeepFor      *string  `play:"keep_for,lifetime" default:"none stays" doc:"An existing certificate is kept if it passes all checks and is valid for this long."`
 	AllowChanges bool     `play:"allow_changes" default:"false" doc:"Accept another common name, and the loss of names and key usages that the member does not need."`
 	Owner        *string  `play:"owner" default:"the login user" doc:"The owner of a first key and certificate. Later ones get the permissions of the files that they replace."`
 	Group        *string  `play:"group" default:"the login user's group" doc:"Their group."`

@@ -4,6 +4,8 @@ variable "members" {
   default     = null
   description = "The hosts to work on. Default: those of all members of the cluster."
 
+  needs_elements = true
+
   validation {
     condition     = length(distinct(coalesce(var.members, []))) == length(coalesce(var.members, []))
     error_message = "A host is listed twice: ${join(", ", coalesce(var.members, [])[*].name)}."

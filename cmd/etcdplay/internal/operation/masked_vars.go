@@ -15,9 +15,10 @@ import (
 )
 
 // listRecordedVars returns the values of --var of a past run. Masking may have damaged a name or a value, as in
-// failed=demo-(sensitive)-2. The run's inputs are intact, so such an assignment is made again from them.
+// failed=demo-(sensitive)-2. An earlier release may have accepted a text that is refused now. The run's inputs are intact,
+// so such an assignment is made again from them.
 func listRecordedVars(r *runs.Record, pb *hcl.Playbook) []string {
-	vars := lists.Filter(r.Invocation.Vars, func(v string) bool { return !strings.Contains(v, secret.Masked) })
+	vars := lists.Filter(r.Invocation.Vars, func(v string) bool { return !strings.Contains(v, secret.Masked) && !isRefusedText(pb, v) })
 	if len(vars) == len(r.Invocation.Vars) {
 		return vars
 	}
@@ -34,6 +35,17 @@ func listRecordedVars(r *runs.Record, pb *hcl.Playbook) []string {
 		}
 	}
 	return vars
+}
+
+// isRefusedText reports whether the assignment of a variable with strings is wrong by itself.
+func isRefusedText(pb *hcl.Playbook, assignment string) bool {
+	v := pb.Variable(nameOfValue(assignment))
+	hasStrings := v != nil && (v.Type == cty.String || v.Type.Equals(cty.Map(cty.String)))
+	if !hasStrings {
+		return false
+	}
+	_, found := pb.Inputs(nil, hcl.Values{Vars: []string{assignment}})
+	return found.HasErrors()
 }
 
 var templateEscapes = strings.NewReplacer("${", "$${", "%{", "%%{")

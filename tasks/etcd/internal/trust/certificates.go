@@ -49,7 +49,7 @@ type CertificatesArgs struct {
 	Member   access.ViaMember `play:"member,required" doc:"The member of a host object, with its URLs and certificate files."`
 	Peers    []string         `play:"peers,url" default:"none" doc:"Peer URLs of running members. The host makes a TLS handshake with each, as its member will."`
 	Domain   *string          `play:"domain" default:"none" doc:"The domain of --discovery-srv, if members find each other by it. Peer certificates have to cover it."`
-	ValidFor *string          `play:"valid_for,duration" default:"24h" doc:"How long the certificates have to remain valid."`
+	ValidFor *string          `play:"valid_for,lifetime" default:"24h" doc:"How long the certificates have to remain valid."`
 	Alone    bool             `play:"alone" default:"false" doc:"The member has no peers, so etcd only has to be able to load its peer certificate files."`
 	MaxSkew  *string          `play:"max_skew,duration" default:"10s" doc:"The largest allowed difference between the clocks of the host and of this machine."`
 }
