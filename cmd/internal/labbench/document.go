@@ -115,6 +115,8 @@ etcdplay also plans, checks the quorum before each change, keeps a run journal, 
 - In a restore, all members are stopped and have their old data, and the snapshot is on the operator's machine.
 - In a recovery of the quorum, all members are stopped, and two have lost their WAL. The recovery and the compressed backup have
   keys like those of Kubernetes, which compress about 5 to 1.
+- After a restore, etcdplay compares the members' data while the cluster serves. If HashKV would pause a member for more than 2 s,
+  etcdplay reads a snapshot of each member instead. With 2 GB on this machine, that happens in some rounds, and takes about a minute.
 
 ## Times
 
