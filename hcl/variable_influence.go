@@ -100,12 +100,18 @@ func (f *influenceFinder) addTask(t *syntax.Task) {
 		case engine.RoleOf(t.Type) == engine.Assert && arg.Name == "error_message":
 		case engine.RoleOf(t.Type) == engine.Assert:
 			f.add(setsConditions, arg)
-		case engine.RoleOf(t.Type) == engine.Confirm, t.Type == "debug":
+		case f.isForPeople(t):
 			f.add(setsChoices, arg)
 		default:
 			f.add(setsChoices|setsData, arg)
 		}
 	}
+}
+
+// isForPeople reports whether the arguments of a task are only a question or a message.
+func (f *influenceFinder) isForPeople(t *syntax.Task) bool {
+	ty := f.p.loader.types.Type(t.Type)
+	return ty != nil && (ty.Role == engine.Confirm || ty.Purpose == engine.Informs)
 }
 
 func (f *influenceFinder) addPassed(callee *Playbook, with *syntax.Expr) {

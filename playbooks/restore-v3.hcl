@@ -92,7 +92,8 @@ variable "go_back" {
 # A refusal says when you need var.lost_members, var.even_if_other or var.even_if_alarm.
 include "recovery/rare-options" {}
 
-# local.tests says that the snapshot gets a test restore: usually if the cluster serves, and the backup has had none.
+# local.is_serving is true while a member answers clients. local.tests says that the snapshot gets a test restore:
+# usually if the cluster serves, and the backup has had none.
 # local.bump is added to the revision. local.raises is true if that is done for Kubernetes, and local.raising says so
 # in the headline.
 include "restore-v3/method" {}
