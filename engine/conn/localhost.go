@@ -19,10 +19,10 @@ type localFile struct {
 	err  error // of opening it
 }
 
-func openLocalFile(ctx context.Context, path string) localFile {
+func openLocalFile(ctx context.Context, path string, offset int64) localFile {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a FIFO would wait for a writer
 	if err == nil {
-		_, err = f.Seek(0, io.SeekStart) // which a FIFO refuses
+		_, err = f.Seek(offset, io.SeekStart) // which a FIFO refuses
 	}
 	return localFile{ctx, f, err}
 }

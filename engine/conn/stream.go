@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
@@ -16,21 +17,29 @@ import (
 
 // Stream reads a regular file of any size on the host of r. It does not notice if the file is
 // replaced meanwhile: the caller compares the checksum. The host compresses the file if that is faster.
-// After a lost connection, the stream continues where it was. Close must be called.
+// After a lost connection, the stream continues where it was. Close must be called, and ends a read that is waiting.
 func Stream(ctx context.Context, r Reader, path string) io.ReadCloser {
+	return StreamFrom(ctx, r, path, 0)
+}
+
+// StreamFrom is Stream without the bytes before an offset.
+func StreamFrom(ctx context.Context, r Reader, path string, offset int64) io.ReadCloser {
 	if IsLocalhost(r) {
-		return openLocalFile(ctx, path)
+		return openLocalFile(ctx, path, offset)
 	}
-	return &stream{ctx: ctx, host: r, path: path, method: newMethodChooser()}
+	ctx, cancel := context.WithCancel(ctx)
+	return &stream{ctx: ctx, cancel: cancel, host: r, path: path, method: newMethodChooser(), offset: offset}
 }
 
 // stream reads a file in a few parts, each with one command: see methodChooser.
 type stream struct {
 	ctx    context.Context
+	cancel func()
 	host   Reader
 	path   string
 	method methodChooser
 
+	reading sync.Mutex
 	part    *part // nil between two parts
 	offset  int64 // of the next byte
 	wasLost bool  // the connection, and nothing has arrived since
@@ -38,6 +47,8 @@ type stream struct {
 }
 
 func (s *stream) Read(b []byte) (n int, err error) {
+	s.reading.Lock()
+	defer s.reading.Unlock()
 	for n == 0 && s.err == nil && len(b) > 0 {
 		if s.part == nil {
 			s.part = s.request(s.method.next())
@@ -82,6 +93,9 @@ func (s *stream) endPart(err error) error {
 }
 
 func (s *stream) Close() error {
+	s.cancel()
+	s.reading.Lock()
+	defer s.reading.Unlock()
 	if s.part != nil {
 		s.part.close()
 	}

@@ -17,8 +17,8 @@ const (
 	lagPatience = 3 * time.Second
 )
 
-// openFunc opens a file at its beginning. The file can be read until ctx ends.
-type openFunc func(ctx context.Context) (io.ReadCloser, error)
+// openFunc opens a file at an offset. The file can be read until ctx ends.
+type openFunc func(ctx context.Context, offset int64) (io.ReadCloser, error)
 
 // sharedSources lets the uploads of a command read a file once for all targets that it goes to at the same time.
 type sharedSources struct {
@@ -30,7 +30,8 @@ type sharedSources struct {
 func (all *sharedSources) join(ctx context.Context, key string, size int64, open openFunc) io.ReadCloser {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	r := &sourceReader{ctx: ctx, open: open}
+	r := &sourceReader{open: open}
+	r.ctx, r.cancel = context.WithCancel(ctx)
 	if s := all.latest[key]; s != nil && s.admit(r) {
 		return r
 	}
@@ -139,7 +140,7 @@ func (s *sharedSource) slice(offset, length int64) []byte {
 }
 
 func (s *sharedSource) readAll(ctx context.Context, open openFunc) {
-	file, err := open(ctx)
+	file, err := open(ctx, 0)
 	if err != nil {
 		s.add(0, err)
 		return
@@ -191,42 +192,42 @@ func (s *sharedSource) makeRoom(ctx context.Context) []byte {
 	return free
 }
 
-// sourceReader is one target's view of a file.
+// sourceReader is one target's view of a file. It may be closed during a read, because a write to a host can fail while
+// its sender still waits for content.
 type sourceReader struct {
 	ctx    context.Context
+	cancel func()
 	open   openFunc
 	shared *sharedSource
-	offset int64         // of its next byte; guarded by shared.mu
-	own    io.ReadCloser // after it has lagged
+	offset int64 // of its next byte; guarded by shared.mu
+
+	reading sync.Mutex
+	own     io.ReadCloser // after it has lagged
 }
 
 func (r *sourceReader) Read(b []byte) (int, error) {
+	r.reading.Lock()
+	defer r.reading.Unlock()
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
 	if r.own == nil {
-		if n, err := r.shared.take(r, b); err != errLagged {
+		n, err := r.shared.take(r, b)
+		if err != errLagged {
 			return n, err
 		}
-		if err := r.readAlone(); err != nil {
+		r.shared.leave(r)
+		if r.own, err = r.open(r.ctx, r.offset); err != nil {
 			return 0, err
 		}
 	}
 	return r.own.Read(b)
 }
 
-// readAlone opens the file again, and skips what the reader has had.
-func (r *sourceReader) readAlone() error {
-	r.shared.leave(r)
-	file, err := r.open(r.ctx)
-	if err != nil {
-		return err
-	}
-	if _, err := io.CopyN(io.Discard, file, r.offset); err != nil {
-		return errors.Join(err, file.Close())
-	}
-	r.own = file
-	return nil
-}
-
 func (r *sourceReader) Close() error {
+	r.cancel()
+	r.reading.Lock()
+	defer r.reading.Unlock()
 	r.shared.leave(r)
 	if r.own != nil {
 		return r.own.Close()

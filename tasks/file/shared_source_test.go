@@ -34,12 +34,12 @@ func (s *countedSource) Close() error {
 }
 
 func (s *countedSource) join(ctx context.Context) io.ReadCloser {
-	return s.all.join(ctx, "file", int64(len(s.content)), func(context.Context) (io.ReadCloser, error) {
+	return s.all.join(ctx, "file", int64(len(s.content)), func(_ context.Context, offset int64) (io.ReadCloser, error) {
 		s.opens.Add(1)
 		return struct {
 			io.Reader
 			io.Closer
-		}{io.MultiReader(bytes.NewReader(s.content), iotest.ErrReader(s.err)), s}, nil
+		}{io.MultiReader(bytes.NewReader(s.content[offset:]), iotest.ErrReader(s.err)), s}, nil
 	})
 }
 
@@ -112,6 +112,30 @@ func TestSharedSourceOutlastsItsFirstTarget(t *testing.T) {
 		}
 		if got := s.opens.Load(); got != 2 {
 			t.Errorf("opened %d times, want once for the first two targets, and once for the later one", got)
+		}
+	})
+}
+
+func TestSharedSourceIsClosedDuringARead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var all sharedSources
+		slow, source := io.Pipe()
+		r := all.join(t.Context(), "file", sourceWindow, func(context.Context, int64) (io.ReadCloser, error) { return slow, nil })
+		failed := make(chan error, 1)
+		go func() {
+			_, err := r.Read(make([]byte, 1))
+			failed <- err
+		}()
+		synctest.Wait()
+		r.Close()
+		source.Write([]byte("late"))
+		source.Close()
+		if err := <-failed; !errors.Is(err, context.Canceled) {
+			t.Errorf("the waiting read: got %v", err)
+		}
+		if _, err := r.Read(make([]byte, 1)); !errors.Is(err, context.Canceled) {
+			t.Errorf("a later read: got %v", err)
 		}
 	})
 }

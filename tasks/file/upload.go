@@ -116,7 +116,7 @@ func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadSt
 
 func (a uploadArgs) observeStartFile(ctx context.Context, l engine.Look, s uploadState) (startFile, error) {
 	read := sync.OnceValues(func() ([]byte, error) {
-		content, err := readAll(a.openSource(ctx, l))
+		content, err := readAll(a.openSource(ctx, l, 0))
 		if err == nil && conn.HashText(string(content)) != s.Want {
 			err = fmt.Errorf("%s has changed while it was read", a.describeSource())
 		}
@@ -139,7 +139,7 @@ func (a uploadArgs) hasSecret(ctx context.Context, l engine.Look, size int64) (b
 	if a.Sensitive != nil || size > largestSecret {
 		return a.Sensitive != nil && *a.Sensitive, nil
 	}
-	content, err := readAll(a.openSource(ctx, l))
+	content, err := readAll(a.openSource(ctx, l, 0))
 	isPassword := len(bytes.Fields(content)) == 1 && (passwordFile.MatchString(path.Base(a.From)) || a.isPrivate(ctx, l))
 	return isPassword || secret.InFile(string(content)), err
 }
@@ -284,19 +284,32 @@ func (a uploadArgs) isFromHost(r conn.Reader) bool {
 // the others would wait for it while it makes a local copy.
 func (a uploadArgs) joinSource(ctx context.Context, h engine.Hands, s uploadState) io.ReadCloser {
 	key := fmt.Sprint(a.describeSource(), s.Want, a.isFromHost(h.Host))
-	open := func(ctx context.Context) (io.ReadCloser, error) { return a.openSource(ctx, h.Look) }
+	open := func(ctx context.Context, offset int64) (io.ReadCloser, error) {
+		return a.openSource(ctx, h.Look, offset)
+	}
 	return memo.Shared[sharedSources](h.Kept).join(ctx, key, s.Bytes, open)
 }
 
-func (a uploadArgs) openSource(ctx context.Context, l engine.Look) (io.ReadCloser, error) {
+func (a uploadArgs) openSource(ctx context.Context, l engine.Look, offset int64) (io.ReadCloser, error) {
 	if a.FromHost == nil {
-		return os.Open(a.From)
+		return openAt(a.From, offset)
 	}
 	r, err := l.At(ctx, *a.FromHost)
 	if err != nil {
 		return nil, err
 	}
-	return conn.Stream(ctx, r, a.From), nil
+	return conn.StreamFrom(ctx, r, a.From, offset), nil
+}
+
+func openAt(file string, offset int64) (io.ReadCloser, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.Seek(offset, io.SeekStart); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
 }
 
 // settleUpload relies on WriteFile writing the whole file or nothing.

@@ -378,6 +378,11 @@ func testStream(t *testing.T, f Fixture) {
 		if err := r.Close(); err != nil {
 			t.Error(err)
 		}
+		r = conn.StreamFrom(t.Context(), f.Host, file, int64(size/3))
+		got, err = io.ReadAll(r)
+		if err := errors.Join(err, r.Close()); err != nil || string(got) != want[size/3:] {
+			t.Errorf("the end of a file of %d bytes: got %d, %v", size, len(got), err)
+		}
 	}
 	r := conn.Stream(t.Context(), f.Host, path.Join(f.Dir, "missing"))
 	defer r.Close()

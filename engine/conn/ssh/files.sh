@@ -235,7 +235,7 @@ fill() {
 	if [ -n "${text+set}" ]; then
 		printf %s "$text" >&8
 	elif [ -n "$original" ]; then
-		cat -- "$original" >&8
+		head -c "$((size + 1))" -- "$original" >&8 # one byte more shows that it has grown
 	elif [ "$packed" = gzip ]; then
 		gzip -dc <&3 >&8 3<&-
 	elif [ -n "$packed" ]; then
