@@ -127,7 +127,7 @@ func decodeMap(v cty.Value, into reflect.Value) error {
 		if err := decodeValue(e, elem); err != nil {
 			return err
 		}
-		into.SetMapIndex(reflect.ValueOf(k).Convert(into.Type().Key()), elem)
+		into.SetMapIndex(reflect.ValueOf(input.Restore(k)).Convert(into.Type().Key()), elem)
 	}
 	return nil
 }

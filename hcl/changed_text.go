@@ -31,7 +31,7 @@ func (a *assigner) checkUnchanged(v *check.Variable, text string) error {
 
 func adviseOnBytes(isSecret bool) string {
 	if isSecret {
-		return "Use a password file, which keeps its bytes, or type the password in composed form."
+		return "Type the password in composed form. If the playbook takes a password file, that file keeps its bytes."
 	}
 	return "If the composed form is meant, type that form. Otherwise, reach a file through a symbolic link with a plain name, " +
 		`or give restore-keys and etcd_key_value the key in double quotes with Go's escapes, as etcdplay keys ls prints it.`
@@ -51,11 +51,13 @@ func withoutEscapes(source string) string {
 func findChangedLiteral(x hclsyntax.Expression, source []byte) (text string, at hcl.Range) {
 	scope.Visit(x, func(n hclsyntax.Node) {
 		literal, isLiteral := n.(*hclsyntax.LiteralValueExpr)
-		if !isLiteral || literal.Val.Type() != cty.String || text != "" {
+		_, isKey := n.(*hclsyntax.ObjectConsKeyExpr) // which needs no quotes
+		isString := isKey || (isLiteral && literal.Val.Type() == cty.String)
+		if !isString || text != "" {
 			return
 		}
-		if written := withoutEscapes(string(literal.SrcRange.SliceBytes(source))); input.WhyChanged(written) != "" {
-			text, at = written, literal.SrcRange
+		if written := withoutEscapes(string(n.Range().SliceBytes(source))); input.WhyChanged(written) != "" {
+			text, at = written, n.Range()
 		}
 	})
 	return text, at

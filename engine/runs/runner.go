@@ -228,7 +228,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 	if err == nil {
 		o.Outputs = map[string]cty.Value{}
 		for _, out := range outs {
-			o.Outputs[out.Name] = out.Value
+			o.Outputs[out.Name] = redact.Readable(out.Value)
 		}
 		err = r.recordEnd(RunOK, o.Outputs, exposed, now)
 	} else if !errors.Is(err, ErrState) {

@@ -66,7 +66,7 @@ func base64Decode() function.Function {
 		if !utf8.Valid(raw) {
 			return cty.NilVal, function.NewArgErrorf(0, "the decoded data is not UTF-8 text")
 		}
-		return cty.StringVal(string(raw)), nil
+		return cty.StringVal(input.Protect(string(raw))), nil
 	}, param("text", cty.String))
 }
 

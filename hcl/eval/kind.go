@@ -74,6 +74,9 @@ func ParseDuration(s string) (time.Duration, error) {
 	case err != nil && durationForm().MatchString(s):
 		return 0, inputErrorf("%s is longer than 720h, the maximum.", quote(s))
 	case err != nil && InHours(s) != s:
+		if _, err := ParseDuration(InHours(s)); err != nil {
+			return 0, err
+		}
 		return 0, inputErrorf("%s counts days, but the largest unit here is the hour. Write %s.", quote(s), quote(InHours(s)))
 	case err != nil:
 		return 0, inputError(quote(s) + ` is not a duration. Write for example "30s", "5m" or "1h30m".`)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
+
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 func netFunctions() []Function {
@@ -61,7 +63,8 @@ func urlHost() function.Function {
 
 func urlEncode() function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		return cty.StringVal(strings.ReplaceAll(url.QueryEscape(args[0].AsString()), "+", "%20")), nil // only a query has + for a space
+		escaped := url.QueryEscape(input.Restore(args[0].AsString()))
+		return cty.StringVal(strings.ReplaceAll(escaped, "+", "%20")), nil // only a query has + for a space
 	}, param("text", cty.String))
 }
 

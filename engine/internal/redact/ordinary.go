@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
@@ -185,6 +186,7 @@ func (s *Scrubber) noteEchoes(t *engine.Type, results cty.Value) {
 // Derived masks the ordinary secrets in a text that a playbook has computed, perhaps from a command's output.
 // Such results have no marks, so they are recognized by their words.
 func Derived(s *Scrubber, text string) string {
+	text = input.Restore(text)
 	if s == nil {
 		return text
 	}

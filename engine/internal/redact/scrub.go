@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
@@ -51,6 +52,8 @@ func (s *Scrubber) Add(text string) {
 	for _, line := range append(strings.Split(text, "\n"), text) {
 		if line = strings.TrimRight(line, "\r"); len(line) >= minSecret {
 			s.add(line)
+			s.add(input.Restore(line))                      // as a task gets it
+			s.add(cty.NormalizeString(input.Restore(line))) // as a task's result has it
 		}
 	}
 	if len(s.known) != before {

@@ -6,6 +6,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
@@ -88,6 +89,13 @@ func MaskOutputs(s *Scrubber, outputs []planner.PlannedOutput) []planner.Planned
 }
 
 func (s *Scrubber) maskDerived(v cty.Value) cty.Value {
+	return changeTexts(v, func(text string) string { return Derived(s, text) })
+}
+
+// Readable returns a value that leaves the language, without the placeholders of input.Protect.
+func Readable(v cty.Value) cty.Value { return changeTexts(v, input.Restore) }
+
+func changeTexts(v cty.Value, change func(string) string) cty.Value {
 	if v == cty.NilVal {
 		return v
 	}
@@ -96,7 +104,7 @@ func (s *Scrubber) maskDerived(v cty.Value) cty.Value {
 		if !isText(e) {
 			return e, nil
 		}
-		return cty.StringVal(Derived(s, e.AsString())), nil
+		return cty.StringVal(change(e.AsString())), nil
 	})
 	return plain.MarkWithPaths(marks)
 }

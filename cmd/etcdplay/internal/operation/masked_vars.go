@@ -40,12 +40,15 @@ func listRecordedVars(r *runs.Record, pb *hcl.Playbook) []string {
 // isRefusedText reports whether the assignment of a variable with strings is wrong by itself.
 func isRefusedText(pb *hcl.Playbook, assignment string) bool {
 	v := pb.Variable(nameOfValue(assignment))
-	hasStrings := v != nil && (v.Type == cty.String || v.Type.Equals(cty.Map(cty.String)))
-	if !hasStrings {
+	if v == nil || !holdsStrings(v.Type) {
 		return false
 	}
 	_, found := pb.Inputs(nil, hcl.Values{Vars: []string{assignment}})
 	return found.HasErrors()
+}
+
+func holdsStrings(ty cty.Type) bool {
+	return ty == cty.String || (ty.IsCollectionType() && holdsStrings(ty.ElementType()))
 }
 
 var templateEscapes = strings.NewReplacer("${", "$${", "%{", "%%{")

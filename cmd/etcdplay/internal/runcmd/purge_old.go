@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,16 +17,16 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
 // parseAge reads a number of days, such as 90d.
 func parseAge(text string) (time.Duration, error) {
-	number, hasUnit := strings.CutSuffix(text, "d")
-	days, err := strconv.ParseUint(number, 10, 16)
-	if err != nil || !hasUnit {
+	hours := eval.InHours(text)
+	if hours == text {
 		return 0, exit.Usagef("", "--older-than takes a number of days, such as 90d, but got %q.", text)
 	}
-	return time.Duration(days) * 24 * time.Hour, nil
+	return time.ParseDuration(hours)
 }
 
 // purgeOld removes what the runs of all clusters have left that ended before a time, and then their records.
