@@ -293,7 +293,7 @@ func (w *planWalk) planConfirm(t *engine.Task, e *Entry, s *engine.Scope) (cty.V
 			err := &engine.ArgError{Arg: evaluate.AskBefore, Text: fmt.Sprintf("No earlier task has the name %q. Write only the name, without \"task.\".", name)}
 			return cty.NilVal, w.stopPlan(nil, evaluate.ArgumentFinding(t, err, e.Address)...)
 		}
-		e.Details = append(e.Details, engine.Detail{Name: "asked before", Value: "task." + name})
+		e.Details = append(e.Details, engine.Detail{Name: "precedes", Value: "task." + name})
 	}
 	w.noteOwn(t, e)
 	w.plan.Entries = append(w.plan.Entries, *e)

@@ -7,7 +7,8 @@ task "assert" "none_came_back" {
 
 # Hosts that were not swapped kept their old data the longest, so they may have had a quorum during an interruption.
 task "etcd_data_dir" "data_set_aside" {
-  on_all     = [for h in local.reachable : h if !contains(local.restored[*].name, h.name)]
+  on_all     = local.reachable
+  when       = !contains(local.restored[*].name, target.name)
   path       = local.inside[target.name] ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data
   wal_dir    = local.wal_dirs[target.name] == null ? null : "${local.wal_dirs[target.name]}.before-${run.id}"
   skip_pages = true

@@ -69,7 +69,9 @@ locals {
   # If clients wrote after task.last_data, while the run was interrupted, the swaps have counted again.
   lost_in_all = etcd::loss_after_stop(local.data_loss, task.last_data, [for s in task.swap : s.recounted]).revisions
 
-  lost_unswapped = etcd::loss_after_stop(local.data_loss, task.data_set_aside, []).revisions
+  lost_unswapped = etcd::loss_after_stop(
+    local.data_loss, { for name, d in task.data_set_aside : name => d if d.status != "skipped" }, [],
+  ).revisions
 
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot && !contains(local.to_enable, h.name)]
