@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -98,9 +97,6 @@ type probe struct {
 
 // try makes the probe, and leaves it to end to put everything back.
 func (t *probe) try(ctx context.Context, planned cty.Value) error {
-	awaitEdit := sync.OnceValues(func() (probeEdit, error) { return t.prepareEdit(ctx, planned) })
-	go awaitEdit() // it only reads, in many round trips
-	defer awaitEdit()
 	if err := preserve.TryDirectory(ctx, t.Host, t.Cluster.DataDir); err != nil {
 		return err
 	}
@@ -113,7 +109,7 @@ func (t *probe) try(ctx context.Context, planned cty.Value) error {
 		return notProbed(unit + " is masked by systemctl mask, which a probe does not undo")
 	}
 	t.before, t.inSandbox = stateOf(u), seen.Sandbox
-	edit, err := awaitEdit()
+	edit, err := t.prepareEdit(ctx, planned)
 	if err != nil {
 		return err
 	}
