@@ -51,9 +51,11 @@ func (s *Scrubber) Add(text string) {
 	before := len(s.known)
 	for _, line := range append(strings.Split(text, "\n"), text) {
 		if line = strings.TrimRight(line, "\r"); len(line) >= minSecret {
-			s.add(line)
-			s.add(input.Restore(line))                      // as a task gets it
-			s.add(cty.NormalizeString(input.Restore(line))) // as a task's result has it
+			forTask := input.Restore(line)
+			inResult := cty.NormalizeString(forTask)
+			for _, spelling := range slices.Compact([]string{line, forTask, inResult}) { // usually all are the same
+				s.add(spelling)
+			}
 		}
 	}
 	if len(s.known) != before {
