@@ -4,6 +4,7 @@ package owner
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
@@ -96,5 +98,17 @@ func (w Workplace) handOver(file string, user, group int) error {
 
 // IsRootsOwn reports false if this process is root's, and a directory on the way to the program is another user's.
 func IsRootsOwn(program string) bool {
-	return exec.Command("/bin/sh", "-c", hostshell.Owner+`find_owner "$1"; [ -z "$owner" ]`, "sh", program).Run() == nil
+	argv := askForOther(program)
+	other, err := exec.Command(argv[0], argv[1:]...).Output()
+	return err == nil && len(other) == 0
+}
+
+// FindOther returns the ID of the user that a connection would run a program as; "" if that is its own user.
+func FindOther(ctx context.Context, r conn.Reader, program string) (string, error) {
+	said, err := r.Query(ctx, conn.Command{Argv: askForOther(program)})
+	return string(said.Stdout), err
+}
+
+func askForOther(program string) []string {
+	return []string{"/bin/sh", "-c", hostshell.Owner + `find_owner "$1"; printf %s "$owner"`, "sh", program}
 }

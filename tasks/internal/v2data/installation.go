@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/owner"
 )
 
 // IsAPIOff reports whether etcd 3.4 or 3.5 is known not to serve the v2 API with these settings.
@@ -44,12 +44,12 @@ func FindEtcdctl(ctx context.Context, r conn.Reader, named *string) (Etcdctl, er
 		} else if err != nil {
 			return found, err
 		}
-		owner, err := findOtherOwner(ctx, r, p)
+		other, err := owner.FindOther(ctx, r, p)
 		if err != nil {
 			return found, err
 		}
-		if owner != "" {
-			found.Problem = fmt.Sprintf("%s is below a directory of the user with the ID %s, so root does not run it; copy it to /usr/local/bin, or give that directory to root", p, owner)
+		if other != "" {
+			found.Problem = fmt.Sprintf("%s is below a directory of the user with the ID %s, so root does not run it; copy it to /usr/local/bin, or give that directory to root", p, other)
 			continue
 		}
 		help, err := r.Query(ctx, conn.Command{Argv: []string{p, "backup", "--help"}, Env: map[string]string{"ETCDCTL_API": "2"}, Trusts: []string{p}})
@@ -63,10 +63,4 @@ func FindEtcdctl(ctx context.Context, r conn.Reader, named *string) (Etcdctl, er
 		found.Problem = p + " has no backup command: it is from etcd 3.6 or later, or not etcdctl"
 	}
 	return found, nil
-}
-
-// findOtherOwner returns the user that the connection would run a program as; "" if that is its own.
-func findOtherOwner(ctx context.Context, r conn.Reader, program string) (string, error) {
-	said, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", hostshell.Owner + `find_owner "$1"; printf %s "$owner"`, "sh", program}})
-	return string(said.Stdout), err
 }
