@@ -40,10 +40,13 @@ func (p *Playbook) listTasks(refs []scope.Reference) (tasks []string) {
 		}
 	}
 	for _, r := range refs {
-		if r.Root == "task" {
+		switch r.Root {
+		case "task":
 			add(r.Name)
-		} else if x := p.Local(r.Name); r.Root == "local" && x != nil {
-			add(p.usesOf(x).Tasks()...)
+		case "local":
+			if x := p.Local(r.Name); x != nil {
+				add(p.usesOf(x).Tasks()...)
+			}
 		}
 	}
 	return slices.Clip(tasks)

@@ -353,7 +353,9 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 			return provenance.Marker{}, err
 		}
 	}
-	needsVerb := a.memberOnly(h.Cluster) || consumes || (s.Parent.Owner != "root" && s.Parent.Owner == h.Cluster.User && t.Fits() == nil)
+	isInUsersFolder := s.Parent.Owner != "root" && s.Parent.Owner == h.Cluster.User
+	canBecomeUser := isInUsersFolder && t.Fits() == nil // see owner.Workplace
+	needsVerb := a.memberOnly(h.Cluster) || consumes || canBecomeUser
 	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !needsVerb
 	if !own {
 		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
