@@ -55,11 +55,13 @@ func TestForcingOnAnyWay(t *testing.T) {
 		`[ "$(id -u)" = 0 ] || . "$0"; ` + force:                                                                        wrapper + unclear,
 		`. /etc/alone`:                                                                                                  "if a command that it runs fails",
 		`. "$(dirname "$0")/force"`:                                                                                     sure,
-		`cd /etc; . ./force`:                                                                                            sure,
-		force + `; while true; do /usr/bin/etcd; sleep 1; done`:                                                         sure,
-		guard + `. /etc/off; exec >>/var/log/etcd`:                                                                      "",
-		`name=$(hostname); if [ -e /etc/missing ]; then . /etc/force; fi`:                                               "",
-		`name=$(hostname); if [ -e /etc/missing ]; then ` + force + `; fi`:                                              "",
+		`. /etc/missing; . /etc/force`:                                                                                  sure,
+		`read -r mode </etc/missing; . /etc/force`:                                                                      sure,
+		`cd /etc; . ./force`: sure,
+		force + `; while true; do /usr/bin/etcd; sleep 1; done`:            sure,
+		guard + `. /etc/off; exec >>/var/log/etcd`:                         "",
+		`name=$(hostname); if [ -e /etc/missing ]; then . /etc/force; fi`:  "",
+		`name=$(hostname); if [ -e /etc/missing ]; then ` + force + `; fi`: "",
 	} {
 		s := layout{exec: []string{wrapper}, files: files{
 			wrapper:                "#!/bin/bash\n" + begin + "\nexec /usr/bin/etcd \"$@\"\n",

@@ -70,7 +70,11 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 		return discardedWrites{strings.NewReader("")}, nil
 	}
 	content, err := h.readFile(ctx, name)
-	return discardedWrites{bytes.NewReader(content)}, h.noteHostError(err)
+	if err != nil {
+		// Any other type of error ends the script, but a shell goes on after a file that it cannot open.
+		return nil, &fs.PathError{Op: "open", Path: name, Err: h.noteHostError(err)}
+	}
+	return discardedWrites{bytes.NewReader(content)}, nil
 }
 
 // discardedWrites is a file that discards what is written to it.

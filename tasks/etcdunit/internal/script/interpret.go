@@ -86,7 +86,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 			replaces = true
 		case argv[0] == guardMark && (last == nil || last.MayRunEtcd()):
 			return argv[1:], nil // no unknown output has led here, or the script has done its work
-		case slices.Contains([]string{guardMark, "ulimit", "umask", "disown"}, argv[0]): // the interpreter lacks these builtins
+		case slices.Contains([]string{guardMark, "ulimit", "umask", "disown"}, argv[0]): // these builtins may fail only in the interpreter
 			return []string{"true"}, nil
 		}
 		return argv, nil
