@@ -16,6 +16,7 @@ import (
 func parseRecipients(keys []string) ([]age.Recipient, error) {
 	var all []age.Recipient
 	for _, key := range keys {
+		//lint:ignore SA1019 Inventories have X25519 keys, which must keep working. Post-quantum keys are parsed too.
 		r, err := age.ParseRecipients(strings.NewReader(key))
 		if err != nil || len(r) != 1 {
 			return nil, fmt.Errorf("%q in recipients is not an age public key; copy the complete key that age-keygen -y prints", key)

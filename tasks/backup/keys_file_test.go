@@ -10,7 +10,7 @@ import (
 
 // TestPastedKey reads a private key as it is after a copy from a password manager or from YAML.
 func TestPastedKey(t *testing.T) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //lint:ignore SA1019 the keys that users have
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -108,7 +108,7 @@ func (b *bench) object(x Backup) string { return filepath.Join(b.place.Directory
 
 func newKey(t testing.TB) (recipients, files []string) {
 	t.Helper()
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //lint:ignore SA1019 the keys that users have
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -97,7 +97,7 @@ func TestRestoreKeysUnderLoad(t *testing.T) {
 	t.Parallel()
 	sample.Each(t, "etcd", releases, func(t *testing.T, release string) {
 		s := newLostKeys(t, programtest.Etcd(t, release), 10000)
-		key, err := age.GenerateX25519Identity()
+		key, err := age.GenerateX25519Identity() //lint:ignore SA1019 the keys that users have
 		s.check(nil, err)
 		inventory, err := os.ReadFile(s.box.Inventory())
 		s.check(nil, err)

@@ -109,7 +109,7 @@ func (c *cluster) addStorage() *s3test.Server {
 
 func (c *cluster) newRecipient() *age.X25519Recipient {
 	var err error
-	c.key, err = age.GenerateX25519Identity()
+	c.key, err = age.GenerateX25519Identity() //lint:ignore SA1019 the keys that users have
 	c.check(err)
 	return c.key.Recipient()
 }

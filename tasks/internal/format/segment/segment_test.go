@@ -43,7 +43,7 @@ func TestName(t *testing.T) {
 }
 
 func TestEveryDamageIsFound(t *testing.T) {
-	key, _ := age.GenerateX25519Identity()
+	key, _ := age.GenerateX25519Identity() //lint:ignore SA1019 the keys that users have
 	var file []byte
 	w := NewWriter()
 	for _, n := range []Name{part(1, 1, 2), part(2, 2, 2)} {
