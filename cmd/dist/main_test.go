@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -45,16 +46,33 @@ func TestRelease(t *testing.T) {
 	if out, err := exec.Command("dpkg-deb", "-x", deb, root).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	out, err := exec.Command(filepath.Join(root, "usr/bin/etcdplay"), "version").Output()
-	if err != nil || !strings.HasPrefix(string(out), "etcdplay 1.2.3, ") {
-		t.Errorf("the installed program: got %q, %v", out, err)
-	}
+	checkVersion(t, filepath.Join(root, "usr/bin/etcdplay"), "1.2.3")
 	for _, path := range []string{
 		"usr/bin/etcdplay-fleet", "usr/share/man/man1/etcdplay-run.1", "usr/share/doc/etcdplay/LICENSE",
 		completions["bash"], completions["zsh"], completions["fish"],
 	} {
 		if _, err := os.Stat(filepath.Join(root, path)); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// checkVersion holds that a binary names its version and the commit that is checked out, as text and as JSON.
+func checkVersion(t *testing.T, binary, version string) {
+	t.Helper()
+	head, err := output("git", "rev-parse", "HEAD")
+	if err != nil {
+		t.Fatal(err)
+	}
+	version = regexp.QuoteMeta(version)
+	commit := head[:12] + `(\+dirty)?`
+	for flag, want := range map[string]string{
+		"--json=false": `^etcdplay ` + version + `, .*, commit ` + commit + `\n$`,
+		"--json":       `"etcdplay":"` + version + `","commit":"` + commit + `"`,
+	} {
+		got, err := output(binary, "version", flag)
+		if err != nil || !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("version %s: got %q, %v, want %s", flag, got, err, want)
 		}
 	}
 }

@@ -62,6 +62,7 @@ type Record struct {
 	Data          any                     `json:"data,omitempty"` // of commands that print something of their own
 	SchemaVersion string                  `json:"ui,omitempty"`   // of type version: the edition of these records
 	Tool          string                  `json:"etcdplay,omitempty"`
+	Commit        string                  `json:"commit,omitempty"` // of type version: what etcdplay was built from, if known
 }
 
 // EntryRecord is a task of a plan.

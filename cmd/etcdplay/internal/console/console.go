@@ -170,11 +170,12 @@ func (ui *Console) ReportError(err error) int {
 // VersionRecord is also the first record of plan, run, resume and abort, so that a
 // program that reads the output knows its format.
 func VersionRecord() render.Record {
-	v := site.Version()
-	return render.Record{
-		Message: fmt.Sprintf("etcdplay %s, language %d, %s/%s, %s", v, syntax.Language, runtime.GOOS, runtime.GOARCH, runtime.Version()),
-		Type:    "version", Tool: v, SchemaVersion: "1",
+	r := render.Record{Type: "version", Tool: site.Version(), Commit: site.Commit(), SchemaVersion: "1"}
+	r.Message = fmt.Sprintf("etcdplay %s, language %d, %s/%s, %s", r.Tool, syntax.Language, runtime.GOOS, runtime.GOARCH, runtime.Version())
+	if r.Commit != "" {
+		r.Message += ", commit " + r.Commit
 	}
+	return r
 }
 
 // IsTerminal reports whether f is a file on a terminal.

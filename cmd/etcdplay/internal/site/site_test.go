@@ -49,6 +49,34 @@ func TestModuleVersion(t *testing.T) {
 	}
 }
 
+func TestFindCommit(t *testing.T) {
+	checkout := func(modified string) []debug.BuildSetting {
+		return []debug.BuildSetting{
+			{Key: "vcs.revision", Value: "c7f792bf0a1b2c3d4e5f60718293a4b5c6d7e8f9"},
+			{Key: "vcs.modified", Value: modified},
+		}
+	}
+	tagged := debug.Module{Path: modulePath, Version: "v0.1.0"}
+	untagged := debug.Module{Path: modulePath, Version: "v0.0.0-20261218061722-4f9aa048a6dd"}
+	ofSite := debug.Module{Path: "example.com/site", Version: "v0.0.0-20270101000000-c7f792bf0a1b"}
+	for name, c := range map[string]struct {
+		info debug.BuildInfo
+		want string
+	}{
+		"checkout of a tag":      {debug.BuildInfo{Main: tagged, Settings: checkout("false")}, "c7f792bf0a1b"},
+		"uncommitted changes":    {debug.BuildInfo{Main: tagged, Settings: checkout("true")}, "c7f792bf0a1b+dirty"},
+		"go install of a commit": {debug.BuildInfo{Main: untagged}, "4f9aa048a6dd"},
+		"go install of a tag":    {debug.BuildInfo{Main: tagged}, ""},
+		"outside of git":         {debug.BuildInfo{Main: debug.Module{Path: modulePath, Version: "(devel)"}}, ""},
+		"site with a commit":     {debug.BuildInfo{Main: ofSite, Deps: []*debug.Module{&untagged}, Settings: checkout("true")}, "4f9aa048a6dd"},
+		"site with a tag":        {debug.BuildInfo{Main: ofSite, Deps: []*debug.Module{&tagged}, Settings: checkout("false")}, ""},
+	} {
+		if got := findCommit(&c.info); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 // TestVersionInSiteProgram holds that required_version is compared with etcdplay's version, not the site's.
 func TestVersionInSiteProgram(t *testing.T) {
 	ours := &debug.Module{Path: "github.com/etcdplay/etcdplay", Version: "v0.4.0"}

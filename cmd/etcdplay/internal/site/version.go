@@ -2,6 +2,7 @@ package site
 
 import (
 	"cmp"
+	"fmt"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -29,16 +30,50 @@ func Version() string {
 	return release
 }
 
+// Commit returns the first 12 digits of the commit of etcdplay that this binary was built from,
+// followed by "+dirty" if the checkout had uncommitted changes. It returns "" if Go did not
+// record the commit, as with go install of a tagged version, or a build outside of git.
+func Commit() string {
+	if info, ok := readBuildInfo(); ok {
+		return findCommit(info)
+	}
+	return ""
+}
+
 var readBuildInfo = sync.OnceValues(debug.ReadBuildInfo)
 
-// findVersion returns the version of etcdplay's module, which in a site's program is a dependency.
-func findVersion(info *debug.BuildInfo) string {
+const modulePath = "github.com/etcdplay/etcdplay"
+
+// findModule returns etcdplay's module, which in a site's program is a dependency.
+func findModule(info *debug.BuildInfo) debug.Module {
 	for _, m := range append(slices.Clip(info.Deps), &info.Main) {
-		if m.Path == "github.com/etcdplay/etcdplay" {
-			return moduleVersion(cmp.Or(m.Replace, m).Version)
+		if m.Path == modulePath {
+			return *cmp.Or(m.Replace, m)
 		}
 	}
-	return release
+	return debug.Module{}
+}
+
+func findVersion(info *debug.BuildInfo) string {
+	return moduleVersion(findModule(info).Version)
+}
+
+func findCommit(info *debug.BuildInfo) string {
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	// In a site's program, the settings describe the site's own repository.
+	isOwnCheckout := info.Main.Path == modulePath && settings["vcs.revision"] != ""
+	if !isOwnCheckout {
+		commit, _ := module.PseudoVersionRev(findModule(info).Version) // other versions name no commit
+		return commit
+	}
+	commit := fmt.Sprintf("%.12s", settings["vcs.revision"])
+	if settings["vcs.modified"] == "true" {
+		return commit + "+dirty"
+	}
+	return commit
 }
 
 // moduleVersion is a Go module's version in the form of this program's: a commit without a
