@@ -1,3 +1,4 @@
+# A tag such as v0.1.0 publishes the files of make dist as a release.
 name: dist
 on:
   push:
@@ -7,14 +8,25 @@ permissions:
 jobs:
   dist:
     runs-on: ubuntu-24.04
+    permissions:
+      contents: write # for the release
+      id-token: write # this and the next two are for the provenance
+      attestations: write
+      artifact-metadata: write
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
           check-latest: true
+          cache: false # a release must not contain what another workflow has compiled
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/attest@v4
         with:
-          name: dist
-          path: dist/
+          subject-checksums: dist/SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --prerelease="$IS_PRERELEASE" --notes-file CHANGELOG.md
+        env:
+          GH_TOKEN: ${{ github.token }}
+          IS_PRERELEASE: ${{ contains(github.ref_name, '-') }}
