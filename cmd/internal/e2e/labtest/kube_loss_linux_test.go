@@ -31,22 +31,53 @@ func (k kube) repairWithOneQuestion() {
 	}
 }
 
-// repairFounder boots a node with an empty disk, whose manifest names only itself, as after kubeadm upgrade.
-// Its etcd founds a new cluster. check warns of such manifests, and repair ends that cluster.
-func (k kube) repairFounder() {
+// bootWithEmptyDisk boots the third node with an empty disk and a manifest that names only itself, as after
+// kubeadm upgrade. Its etcd bootstraps a new cluster. It returns the objects of the real cluster.
+func (k kube) bootWithEmptyDisk() string {
+	k.t.Helper()
 	out, _ := k.attempt(nil, "check", "--verbose")
-	k.expect(out, "would bootstrap a new, empty cluster") // the first node always has one
-	k.createObject(3, "kept")
+	k.expect(out, "would bootstrap a new, empty cluster") // the first node always has such a manifest
+	k.createObject(2, "kept")
 	want := k.listObjects(2)
 	k.shell(3, fmt.Sprintf(`systemctl stop kubelet && sed -i '/--initial-cluster-state=/d; s|--initial-cluster=.*|--initial-cluster=%s=%s|' %s/etcd.yaml`,
 		hostName(3), k.url(3, "2380"), manifests))
 	k.destroyData(3)
 	k.reboot(3)
-	k.eventually("etcd founds a cluster", func() bool {
+	k.eventually("etcd bootstraps a cluster", func() bool {
 		out, err := k.try(3, "member", "list")
 		return err == nil && strings.Count(out, "\n") == 1
 	})
+	return want
+}
+
+// repairUnusedCluster has repair end the new cluster of a node with an empty disk. The node's API server
+// is kept from starting, because it would write keys within seconds.
+func (k kube) repairUnusedCluster() {
+	k.shell(3, "mv "+manifests+"/kube-apiserver.yaml /root/")
+	want := k.bootWithEmptyDisk()
 	k.atTerminal("repair")
+	k.shell(3, "mv /root/kube-apiserver.yaml "+manifests)
+	k.awaitServers(3)
+	k.expectObjects(want, 1, 2, 3)
+	k.expectWhole(1, 2, 3)
+}
+
+// replaceUsedCluster lets the API server write to the new cluster of a node with an empty disk. repair
+// leaves the choice between the clusters to the operator, and the command that it prints ends the new one.
+func (k kube) replaceUsedCluster() {
+	want := k.bootWithEmptyDisk()
+	k.eventually("the API server writes to the new cluster", func() bool {
+		out, err := k.try(3, "get", "/registry/namespaces/default", "--keys-only")
+		return err == nil && strings.Contains(out, "/registry/")
+	})
+	process := k.process(3)
+	failed := "failed=" + hostName(3)
+	screen, asked, err := k.tryAtTerminal("repair")
+	k.expect(screen, "Manual action needed: decide which data", "etcdplay run replace-member --var "+failed)
+	if err == nil || asked != 0 || k.process(3) != process {
+		k.t.Fatalf("repair: got %v after %d questions, want a failure that leaves etcd running\n%s", err, asked, screen)
+	}
+	k.atTerminal("run", "replace-member", "--var", failed)
 	k.expectObjects(want, 1, 2, 3)
 	k.expectWhole(1, 2, 3)
 }
