@@ -43,19 +43,7 @@ func TestStory(t *testing.T) {
 	s.correctInventory(s.etcdplay(0, "run", "scale", "--yes", "--var", "new=demo-etcd-4,demo-etcd-5,demo-etcd-6"))
 	out := s.etcdplay(0, "run", "remove-member", "--yes", "--var", "member=demo-etcd-1,demo-etcd-2,demo-etcd-3")
 	s.correctInventory(out)
-	if strings.Contains(out, "outdated") {
-		t.Errorf("the timer follows the members by itself, but the run says:\n%s", out)
-	}
-	for host := 1; host <= 3; host++ {
-		s.lab.lab("kill", s.dir, fmt.Sprint(host))
-	}
-	s.goodNight()
-	s.says(s.etcdplay(0, "schedule", "--on", hostName(nas)), "differs from your inventory in: members")
-	note := s.finds("timer-outdated")
-	s.says(note, `"level":"note"`)
-	s.typeCommand(note)
-	s.finds("")
-	s.goodNight()
+	s.expectTimerFollows(out)
 
 	t.Log("upgrade")
 	s.upgrade(0, "3.5", s.inventory)
@@ -103,6 +91,25 @@ func TestStory(t *testing.T) {
 	s.byHand()
 	s.goodNight()
 	s.finds("")
+}
+
+// expectTimerFollows switches the first three hosts off, after a run with this output has removed their members.
+// The timer has to find the new members by itself, so its outdated copy is only a note.
+func (s *story) expectTimerFollows(out string) {
+	s.t.Helper()
+	if strings.Contains(out, "outdated") {
+		s.t.Errorf("the timer follows the members by itself, but the run says:\n%s", out)
+	}
+	for host := 1; host <= 3; host++ {
+		s.lab.lab("kill", s.dir, fmt.Sprint(host))
+	}
+	s.goodNight()
+	s.says(s.etcdplay(0, "schedule", "--on", hostName(nas)), "differs from your inventory in: members")
+	note := s.finds("timer-outdated")
+	s.says(note, `"level":"note"`)
+	s.typeCommand(note)
+	s.finds("")
+	s.goodNight()
 }
 
 func newStory(t *testing.T, version, layout string) *story {

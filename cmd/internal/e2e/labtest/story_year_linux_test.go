@@ -37,7 +37,9 @@ func TestStoryYear(t *testing.T) {
 	s.goodNight()
 
 	s.atTerminal(slices.Concat([]string{"run", "first-certificates", "--var", "hosts=" + spares}, rotation)...)
-	s.runAndUpdate("move-cluster", "--var", "to="+spares)
+	screen, _ = s.atTerminal("run", "move-cluster", "--var", "to="+spares)
+	s.expectOnlyQuestions()
+	s.expectTimerFollows(screen)
 }
 
 // createAuthority returns the arguments that have a new authority sign.
@@ -71,10 +73,16 @@ func (s *story) runAndUpdate(playbook string, args ...string) {
 func (s *story) updateTimer(screen string) {
 	s.t.Helper()
 	s.says(screen, "schedule backup")
-	for len(s.notices) > 0 {
-		s.says((<-s.notices).Text, "waits for an answer")
-	}
+	s.expectOnlyQuestions()
 	s.typeCommand(s.finds("timer-outdated"))
 	s.finds("")
 	s.goodNight()
+}
+
+// expectOnlyQuestions takes the notifications of a run, each of which has to be about a question.
+func (s *story) expectOnlyQuestions() {
+	s.t.Helper()
+	for len(s.notices) > 0 {
+		s.says((<-s.notices).Text, "waits for an answer")
+	}
 }
