@@ -32,7 +32,7 @@ func (s *sshd) start(key string) {
 	s.t.Helper()
 	config := filepath.Join(s.dir, "sshd_config")
 	s.write("sshd_config", strings.Join([]string{
-		fmt.Sprint("Port ", s.port), "ListenAddress 127.0.0.1", "PidFile none", "StrictModes no", "UsePAM no",
+		fmt.Sprint("Port ", s.port), "ListenAddress " + sshdAddress, "PidFile none", "StrictModes no", "UsePAM no",
 		"PermitRootLogin prohibit-password", "AuthorizedKeysFile " + filepath.Join(s.dir, "id.pub"), "HostKey " + filepath.Join(s.dir, key),
 	}, "\n")+"\n")
 	// The host's own ledger is not used: sshd sees a private one.
@@ -44,7 +44,7 @@ func (s *sshd) start(key string) {
 		s.t.Fatal(err)
 	}
 	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", s.port)); err == nil {
+		if c, err := net.Dial("tcp", fmt.Sprint(sshdAddress, ":", s.port)); err == nil {
 			c.Close()
 			return
 		}
@@ -55,9 +55,12 @@ func (s *sshd) start(key string) {
 	}
 }
 
+// sshdAddress is not 127.0.0.1, where any outgoing connection may take the port while sshd does not listen.
+const sshdAddress = "127.5.255.1"
+
 func freePort(t *testing.T) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", sshdAddress+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +91,7 @@ func (s *sshd) knows(key string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.write("known_hosts", fmt.Sprintf("[127.0.0.1]:%d %s", s.port, public))
+	s.write("known_hosts", fmt.Sprintf("[%s]:%d %s", sshdAddress, s.port, public))
 }
 
 // newSSHD makes the keys of an sshd that is not started yet, and an inventory in
@@ -133,9 +136,9 @@ cluster "demo" {
   members = ["h"]
 }
 host "h" {
-  address = "127.0.0.1"
+  address = %q
 }
-`, me.Username, s.port, lines))
+`, me.Username, s.port, lines, sshdAddress))
 	return s
 }
 
@@ -189,7 +192,7 @@ task "exec" "two" {
 	s.knows("first")
 	s.start("first")
 	call(1, "run", "play.hcl", "--yes", "--var", "dir="+s.dir)
-	seen := regexp.MustCompile(`h at 127\.0\.0\.1:\d+, key ssh-ed25519 (SHA256:\S+), epoch 1`).FindStringSubmatch(call(0, "status"))
+	seen := regexp.MustCompile(`h at ` + regexp.QuoteMeta(sshdAddress) + `:\d+, key ssh-ed25519 (SHA256:\S+), epoch 1`).FindStringSubmatch(call(0, "status"))
 	if seen == nil || !exists("one") {
 		t.Fatalf("the first key is not in the status: %s", call(0, "status"))
 	}

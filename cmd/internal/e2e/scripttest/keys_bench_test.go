@@ -112,7 +112,7 @@ func (u upkeep) start(program string, args ...string) (pid int, stop func()) {
 }
 
 func (u upkeep) findFreeURL() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", "127.5.255.2:0") // on 127.0.0.1, an outgoing connection may take the port
 	u.check(nil, err)
 	defer l.Close()
 	return "http://" + l.Addr().String()
