@@ -2,6 +2,7 @@ package script
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -23,7 +24,8 @@ import (
 type hostFiles struct {
 	conn.Reader
 	mu     sync.Mutex
-	err    error // of the host, not of a file
+	err    error  // of the host, not of a file
+	denied string // the first path that etcdplay may not read, which the script itself may be able to read
 	opened []source.File
 }
 
@@ -46,19 +48,23 @@ func resolvePath(ctx context.Context, name string) string {
 	return path.Join("/", HostPaths(name))
 }
 
-func (h *hostFiles) hostError() error {
+// failures returns the first path that may not be read, and the last error of the host.
+func (h *hostFiles) failures() (denied string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.err
+	return h.denied, h.err
 }
 
-// noteHostError keeps an error that is not about the file but about the host.
-func (h *hostFiles) noteHostError(err error) error {
-	isAboutFile := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+// noteError keeps an error that the script would not get on the host, and returns the error.
+func (h *hostFiles) noteError(name string, err error) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	wasInterrupted := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-	if err != nil && !isAboutFile && !wasInterrupted {
-		h.mu.Lock()
-		defer h.mu.Unlock()
+	switch {
+	case err == nil || wasInterrupted || errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrPermission):
+		h.denied = cmp.Or(h.denied, name)
+	default:
 		h.err = err
 	}
 	return err
@@ -72,7 +78,7 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 	content, err := h.readFile(ctx, name)
 	if err != nil {
 		// Any other type of error ends the script, but a shell goes on after a file that it cannot open.
-		return nil, &fs.PathError{Op: "open", Path: name, Err: h.noteHostError(err)}
+		return nil, &fs.PathError{Op: "open", Path: name, Err: h.noteError(name, err)}
 	}
 	return discardedWrites{bytes.NewReader(content)}, nil
 }
@@ -84,8 +90,9 @@ func (discardedWrites) Write(p []byte) (int, error) { return len(p), nil }
 func (discardedWrites) Close() error                { return nil }
 
 func (h *hostFiles) stat(ctx context.Context, name string, _ bool) (fs.FileInfo, error) {
-	i, err := h.Stat(ctx, path.Join("/", HostPaths(name)))
-	return fileInfo{i}, h.noteHostError(err)
+	name = path.Join("/", HostPaths(name))
+	i, err := h.Stat(ctx, name)
+	return fileInfo{i}, h.noteError(name, err)
 }
 
 func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode) error {
@@ -94,11 +101,12 @@ func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode
 }
 
 func (h *hostFiles) readDir(ctx context.Context, name string) (entries []fs.DirEntry, err error) {
-	infos, err := h.ReadDir(ctx, path.Join("/", HostPaths(name)))
+	name = path.Join("/", HostPaths(name))
+	infos, err := h.ReadDir(ctx, name)
 	for _, i := range infos {
 		entries = append(entries, fs.FileInfoToDirEntry(fileInfo{i}))
 	}
-	return entries, h.noteHostError(err)
+	return entries, h.noteError(name, err)
 }
 
 // fileInfo converts a conn.Info to an fs.FileInfo.

@@ -1,9 +1,11 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -60,8 +62,11 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 		case name == "cat" && len(argv) > 1:
 			for _, f := range argv[1:] {
 				content, err := h.readFile(ctx, resolvePath(ctx, f))
-				if err != nil {
+				if errors.Is(err, fs.ErrNotExist) {
 					return interp.ExitStatus(1)
+				}
+				if err != nil { // the script itself may be able to read the file
+					content = []byte(cmdline.Unknown + "\n")
 				}
 				_, _ = shell.Stdout.Write(content) // it writes to memory and cannot fail
 			}
@@ -112,8 +117,12 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	for name, v := range shell.Vars {
 		t.values[name] = HostPaths(v.Str + strings.Join(v.List, " "))
 	}
-	if err := errors.Join(h.hostError(), ctx.Err()); err != nil {
+	denied, hostErr := h.failures()
+	if err := errors.Join(hostErr, ctx.Err()); err != nil {
 		return nil, false, err
+	}
+	if denied != "" {
+		t.Broken = cmp.Or(t.Broken, "permission to read "+denied+" is denied")
 	}
 	if run.Err() != nil && !etcd {
 		return nil, false, nil // the script waits for something
