@@ -28,7 +28,8 @@ func ListEndpoints(samples []Sample) (endpoints []netip.AddrPort) {
 }
 
 // SummarizeLinks sums the connections with peers by host. hostAt returns "" for the other end of a connection that
-// belongs to no other host.
+// belongs to no other host. A stall in any sample counts, because etcd replaces a stalled connection every five
+// seconds, and the new connection shows no stall for a second or more.
 func SummarizeLinks(samples []Sample, hostAt func(netip.AddrPort) string) (links []facts.Link) {
 	type ends struct{ here, there netip.AddrPort }
 	byHost, earlier := map[string]facts.Link{}, map[ends]socket{}
@@ -37,8 +38,11 @@ func SummarizeLinks(samples []Sample, hostAt func(netip.AddrPort) string) (links
 		for _, c := range s.peers {
 			before, to := earlier[ends{c.here, c.there}], hostAt(c.there)
 			earlier[ends{c.here, c.there}] = c
-			if i == 0 || to == "" {
+			if to == "" {
 				continue
+			}
+			if i == 0 {
+				before = c // so its counters add nothing, but a stall counts
 			}
 			link := byHost[to]
 			link.Segments += max(c.segments-before.segments, 0)
