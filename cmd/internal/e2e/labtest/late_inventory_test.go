@@ -187,7 +187,8 @@ func (l *lateLab) drill(faults []string, from int) (isRepaired bool) {
 	return served == 3
 }
 
-var lateRemoval = regexp.MustCompile(`because they are not members|but no member of cluster`)
+// lateRemoval matches the notices with which init explains why a host is not in the inventory.
+var lateRemoval = regexp.MustCompile(`because they are not members|but no member of cluster|because the other cluster is stopped.*For the other cluster, run`)
 
 var lateQuestion = regexp.MustCompile(`Cannot determine which cluster|name another host of that cluster|Name the host of another member`)
 
