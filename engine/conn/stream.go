@@ -104,8 +104,9 @@ func (s *stream) Close() error {
 }
 
 // Commands of the shell that print a part. The arguments are the file, the offset, and an operand with the length.
+// Without fullblock, the dd of uutils 0.0.30 drops what follows the last newline of each block, and reports success.
 const (
-	printPart       = `dd if="$SANDBOX_ROOT$1" bs=256K skip="$2" $3 iflag=skip_bytes,count_bytes status=none`
+	printPart       = `dd if="$SANDBOX_ROOT$1" bs=256K skip="$2" $3 iflag=fullblock,skip_bytes,count_bytes status=none`
 	printCompressed = `{ ` + printPart + ` || echo failed >&2; } | if command -v zstd >/dev/null; then zstd -1qc; else gzip -1; fi`
 )
 
