@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -114,6 +115,7 @@ type foreignCluster struct {
 	on       [4]struct{ unit, data, url, refused string } // by host; see testdata/install.sh
 	file     string                                       // the inventory
 	refusals string                                       // what init has said of repairs
+	standing []string                                     // the codes of the warnings that its settings deserve
 }
 
 // reinstall runs a script on all hosts, and then check and init.
@@ -204,7 +206,7 @@ func checkWithBackups(check func() string) (out string) {
 	return out
 }
 
-// expectCheck fails unless check has this verdict, and no other warning than that with this code.
+// expectCheck fails unless check has this verdict, the warning with this code, the standing warnings, and no other.
 func (c *foreignCluster) expectCheck(verdict, code string, args ...string) {
 	c.t.Helper()
 	out, _ := c.command(c.t.Context(), append([]string{"check", "--json"}, args...)...).CombinedOutput() // the findings decide the exit code
@@ -215,8 +217,9 @@ func (c *foreignCluster) expectCheck(verdict, code string, args ...string) {
 			codes = append(codes, r.Data.Code)
 		}
 	}
-	if got := strings.Join(codes, " "); got != code || !strings.Contains(string(out), verdict) {
-		c.t.Errorf("check: got %q, want %q and %q\n%s", got, code, verdict, out)
+	want := append(strings.Fields(code), c.standing...)
+	if !slices.Equal(codes, want) || !strings.Contains(string(out), verdict) {
+		c.t.Errorf("check: got %q, want %q and %q\n%s", codes, want, verdict, out)
 	}
 }
 

@@ -205,6 +205,7 @@ func TestLabBalancerHidesNoMember(t *testing.T) {
 folder $data etcd
 printf '%s\n' User=etcd "ExecStart=/usr/local/bin/etcd --data-dir $data ${flags/--advertise-client-urls $url/--advertise-client-urls http://10.240.0.1:2379}" | service
 `)
+	c.standing = []string{"member-differs", "member-differs"} // clients cannot reach the other two members by that URL
 	c.writeInventory()
 	c.expectCheck("3 of 3 members serve", "", "-i", c.file)
 	if !c.loseMember() {
