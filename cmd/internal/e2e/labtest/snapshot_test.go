@@ -83,7 +83,7 @@ func TestLabSnapshot(t *testing.T) {
 			if got := strings.Fields(l.shell(1, "sha256sum "+snapshot))[0]; got != l.output(out, "sha256") {
 				t.Errorf("sha256 is %s, and the run said %s", got, l.output(out, "sha256"))
 			}
-			if got := l.shell(1, "stat -c '%a %U' "+snapshot+" "+snapshot+".json "+snapshot+".trial.json /var/lib/etcdplay/bin/*/etcdplay"); got != "600 root\n600 root\n600 root\n700 root\n" {
+			if got := l.shell(1, "stat -c '%a %U' "+snapshot+" "+snapshot+".json "+snapshot+".trial.json /var/lib/etcdplay/bin/*/etcdplay"); got != "600 root\n600 root\n600 root\n711 root\n" {
 				t.Errorf("modes and owners: %s", got)
 			}
 			if got := l.shell(1, "ls -A "+filepath.Dir(snapshot)); strings.Count(got, "\n") != 3 {
