@@ -98,10 +98,14 @@ func findEtcd(ts *testscript.TestScript, name string) int {
 }
 
 func churn(ts *testscript.TestScript, neg bool, args []string) {
-	requireArgs(ts, neg, args, "churn")
+	requireArgs(ts, neg, args, "churn FILE")
+	stopFile := ts.MkAbs(args[0])
 	c, value := dialFirst(ts), strings.Repeat(rand.Text(), 4000)
 	untilEnd(ts, func(ctx context.Context) {
 		for n := 1; engine.Sleep(ctx, 50*time.Millisecond); n++ {
+			if _, err := os.Stat(stopFile); err == nil {
+				return
+			}
 			put, err := c.Put(ctx, fmt.Sprint("/churn/", n%20), value)
 			if err == nil && n%20 == 0 {
 				_, _ = c.Compact(ctx, put.Header.Revision) // the next compaction makes up for a failed one

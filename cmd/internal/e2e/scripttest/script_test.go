@@ -54,7 +54,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	writer stop           prints how they were served, and judges it: see package load
 //	fill COUNT BYTES      writes so many keys with values of that size, quickly
 //	evict                 takes the databases of the running members out of their memory; needs [evicts]
-//	churn                 has a client overwrite keys with 2 MB/s and compact them, until the script ends
+//	churn FILE            has a client overwrite keys with 2 MB/s and compact them, until the file exists
 //	hold KEY TTL          has a client keep a key alive with a lease, until the script ends
 //	throttle HOST PERCENT lets the etcd of a host run only for that share of the time, until the script ends
 //	hashes                prints how many hashes each member has computed since its start
