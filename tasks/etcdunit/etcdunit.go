@@ -13,6 +13,7 @@ package etcdunit
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -107,6 +108,9 @@ func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program c
 	}
 	s.sources = slices.Concat(files.Sources, t.Scripts, s.run.EnvFiles)
 	s.whyUnread = s.run.WhyUnread
+	if t.Denied != "" { // the script itself may be able to read the file, which may override any setting
+		s.whyUnread = fmt.Sprintf("a start script uses %s, which the SSH user is not allowed to read", t.Denied)
+	}
 	if s.run.Spec != nil {
 		s.Env, s.Args = s.run.Etcd.Env, s.run.Etcd.Argv[1:]
 	}

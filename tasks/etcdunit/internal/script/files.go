@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
 
@@ -81,6 +82,24 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 		return nil, &fs.PathError{Op: "open", Path: name, Err: h.noteError(name, err)}
 	}
 	return discardedWrites{bytes.NewReader(content)}, nil
+}
+
+// printFiles does what cat does. The output for a file that etcdplay cannot read is unknown, because the script itself may be
+// able to read the file.
+func (h *hostFiles) printFiles(ctx context.Context, names []string) error {
+	for _, name := range names {
+		content, err := h.readFile(ctx, resolvePath(ctx, name))
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			return interp.ExitStatus(1)
+		case errors.Is(err, conn.ErrUnreachable):
+			return h.noteError(name, err)
+		case err != nil:
+			content = []byte(cmdline.Unknown + "\n")
+		}
+		_, _ = interp.HandlerCtx(ctx).Stdout.Write(content) // it writes to memory and cannot fail
+	}
+	return nil
 }
 
 // discardedWrites is a file that discards what is written to it.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -60,16 +59,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 		case (name == "env" || name == "printenv") && len(argv) == 1:
 			_, _ = io.WriteString(shell.Stdout, listVariables(p.Env))
 		case name == "cat" && len(argv) > 1:
-			for _, f := range argv[1:] {
-				content, err := h.readFile(ctx, resolvePath(ctx, f))
-				if errors.Is(err, fs.ErrNotExist) {
-					return interp.ExitStatus(1)
-				}
-				if err != nil { // the script itself may be able to read the file
-					content = []byte(cmdline.Unknown + "\n")
-				}
-				_, _ = shell.Stdout.Write(content) // it writes to memory and cannot fail
-			}
+			return h.printFiles(ctx, argv[1:])
 		default:
 			_, _ = io.WriteString(shell.Stdout, cmdline.Unknown+"\n")
 			if t.failing {
@@ -121,9 +111,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	if err := errors.Join(hostErr, ctx.Err()); err != nil {
 		return nil, false, err
 	}
-	if denied != "" {
-		t.Broken = cmp.Or(t.Broken, "permission to read "+denied+" is denied")
-	}
+	t.Denied = cmp.Or(t.Denied, denied)
 	if run.Err() != nil && !etcd {
 		return nil, false, nil // the script waits for something
 	}
