@@ -58,16 +58,6 @@ func (s *sshd) start(key string) {
 // sshdAddress is not 127.0.0.1, where any outgoing connection may take the port while sshd does not listen.
 const sshdAddress = "127.5.255.1"
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", sshdAddress+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 func (s *sshd) stop() {
 	if s.cmd == nil {
 		return
@@ -114,7 +104,7 @@ func newSSHD(t *testing.T, lines string, keys ...string) *sshd {
 	if err := errors.Join(os.MkdirAll("/run/sshd", 0o755), os.MkdirAll("/run/etcdplay", 0o755), os.MkdirAll("/var/lib/etcdplay", 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	s := &sshd{t: t, dir: t.TempDir(), port: freePort(t)}
+	s := &sshd{t: t, dir: t.TempDir(), port: conntest.FreePort(t, sshdAddress)}
 	t.Cleanup(s.stop)
 	for _, key := range append(keys, "id") {
 		if out, err := exec.Command("ssh-keygen", "-q", "-N", "", "-t", "ed25519", "-f", filepath.Join(s.dir, key)).CombinedOutput(); err != nil {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 )
 
 // Stream reads a regular file of any size on the host of r. It does not notice if the file is
@@ -103,12 +105,8 @@ func (s *stream) Close() error {
 	return nil
 }
 
-// Commands of the shell that print a part. The arguments are the file, the offset, and an operand with the length.
-// Without fullblock, the dd of uutils 0.0.30 drops what follows the last newline of each block, and reports success.
-const (
-	printPart       = `dd if="$SANDBOX_ROOT$1" bs=256K skip="$2" $3 iflag=fullblock,skip_bytes,count_bytes status=none`
-	printCompressed = `{ ` + printPart + ` || echo failed >&2; } | if command -v zstd >/dev/null; then zstd -1qc; else gzip -1; fi`
-)
+// printCompressed is hostshell.PrintRange with the fastest compressor of the host.
+const printCompressed = `{ ` + hostshell.PrintRange + ` || echo failed >&2; } | if command -v zstd >/dev/null; then zstd -1qc; else gzip -1; fi`
 
 const firstByteOfGzip = 0x1f
 
@@ -126,7 +124,7 @@ type part struct {
 }
 
 func (s *stream) request(m method) *part {
-	script, count := "exec "+printPart, ""
+	script, count := "exec "+hostshell.PrintRange, ""
 	if m.isCompressed {
 		script = printCompressed
 	}

@@ -55,12 +55,7 @@ type cluster struct {
 
 func freeURL(t *testing.T, host string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	return fmt.Sprintf("http://%s:%d", host, conntest.FreePort(t, host))
 }
 
 // newNode is a member to be, on a loopback address of its own.

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"strconv"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
 )
 
@@ -62,7 +62,7 @@ func readDatabase(ctx context.Context, r conn.Reader, file string) (database, er
 	return d, nil
 }
 
-// hostFile reads whole blocks of a file on a host.
+// hostFile reads ranges of a file on a host.
 type hostFile struct {
 	ctx  context.Context
 	r    conn.Reader
@@ -70,11 +70,8 @@ type hostFile struct {
 }
 
 func (f hostFile) ReadAt(p []byte, offset int64) (int, error) {
-	// The path is relative because a host's root can be a folder of this machine.
-	r, err := f.r.Query(f.ctx, conn.Command{Argv: []string{
-		"dd", "if=." + f.path, "bs=" + strconv.Itoa(ondisk.Block), "skip=" + strconv.FormatInt(offset/ondisk.Block, 10), "count=" + strconv.Itoa(len(p)/ondisk.Block), "status=none",
-		"iflag=fullblock", // without it, the dd of uutils 0.0.30 drops what follows the last newline of a block
-	}})
+	argv := []string{"/bin/sh", "-c", "exec " + hostshell.PrintRange, "sh", f.path, fmt.Sprint(offset), fmt.Sprint("count=", len(p))}
+	r, err := f.r.Query(f.ctx, conn.Command{Argv: argv})
 	switch {
 	case err != nil:
 		return 0, err

@@ -8,6 +8,10 @@ import _ "embed" // for the scripts
 // It hides the command of that name, which in uutils waits for all disks and reports no error.
 const Sync = `sync() { for synced do dd if=/dev/null conv=fsync,notrunc status=none 1<"$synced" || return; done; }` + "\n"
 
+// PrintRange is the command that prints the file $1 from the offset $2 on. $3 is empty, or count=LENGTH. Both numbers are bytes.
+// Without fullblock, the dd of uutils 0.0.30 drops what follows the last newline of each block, and reports success.
+const PrintRange = `dd if="$SANDBOX_ROOT$1" bs=256K skip="$2" $3 iflag=fullblock,skip_bytes,count_bytes status=none`
+
 // Attributes defines the functions that carry an ACL, an SELinux label and other extended attributes to another file.
 //
 //go:embed attributes.sh

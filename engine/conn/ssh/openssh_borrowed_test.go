@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
@@ -76,7 +77,7 @@ func TestBorrowedMaster(t *testing.T) {
 	if keys := o.config.Shared.HostKeys(0); len(keys) != 1 {
 		t.Errorf("got the host keys %v, want one for the run journal", keys)
 	}
-	if _, err := h.Dial(t.Context(), fmt.Sprint("127.0.0.1:", freePort(t))); !errors.Is(err, conn.ErrNoForwarding) {
+	if _, err := h.Dial(t.Context(), fmt.Sprint("127.0.0.1:", conntest.FreePort(t, "127.0.0.1"))); !errors.Is(err, conn.ErrNoForwarding) {
 		t.Errorf("a failure without a reason: got %v, want that other routes are tried", err)
 	}
 	if err := o.ssh("-O", "exit"); err != nil {

@@ -79,16 +79,6 @@ func exists(path string) bool {
 	return err == nil
 }
 
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 // startServer runs sshd with these lines added to its configuration. The host's
 // own ledger is not used: sshd sees a private one.
 func startServer(t testing.TB, lines ...string) *server {
@@ -140,7 +130,7 @@ func startServerWith(t testing.TB, perl string, namespaces []string, lines ...st
 // the port in the meantime.
 func (s *server) listen(t testing.TB, namespaces []string, sshd string, config []string) bool {
 	t.Helper()
-	s.port = freePort(t)
+	s.port = conntest.FreePort(t, "127.0.0.1")
 	s.addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port))
 	var known strings.Builder
 	for _, kind := range keyTypes {

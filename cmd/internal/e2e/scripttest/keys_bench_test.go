@@ -3,7 +3,6 @@ package scripttest
 import (
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -112,10 +112,8 @@ func (u upkeep) start(program string, args ...string) (pid int, stop func()) {
 }
 
 func (u upkeep) findFreeURL() string {
-	l, err := net.Listen("tcp", "127.5.255.2:0") // on 127.0.0.1, an outgoing connection may take the port
-	u.check(nil, err)
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	const host = "127.5.255.2"
+	return fmt.Sprintf("http://%s:%d", host, conntest.FreePort(u, host))
 }
 
 // sumMemory returns the KiB of a process and its descendants without mapped files; zero if it has ended.

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -89,12 +88,8 @@ func (s *server) Save(t testing.TB, path string) {
 func FreeURL(t testing.TB) string {
 	t.Helper()
 	n := given.Add(1)
-	l, err := net.Listen("tcp", fmt.Sprintf("127.5.%d.%d:0", 1+n/250%250, 1+n%250))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	host := fmt.Sprintf("127.5.%d.%d", 1+n/250%250, 1+n%250)
+	return fmt.Sprintf("http://%s:%d", host, conntest.FreePort(t, host))
 }
 
 var given atomic.Int64
