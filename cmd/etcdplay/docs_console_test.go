@@ -5,12 +5,16 @@ import (
 	"iter"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"mvdan.cc/sh/v3/shell"
+
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
 const (
@@ -55,8 +59,33 @@ func (r *newUser) typeBlock(block string) (commands int) {
 		} else {
 			c.finish(want)
 		}
+		if strings.HasPrefix(line, "etcdplay sandbox wreck ") {
+			r.awaitFailedUnits()
+		}
 	}
 	return commands
+}
+
+// awaitFailedUnits waits until the sandbox has given up restarting the members that cannot start. That takes three seconds,
+// so the pages show the state afterwards, which is the one that a person sees.
+func (r *newUser) awaitFailedUnits() {
+	box, err := sandbox.Open(filepath.Dir(filepath.Join(r.home, sandboxInventory)))
+	if err != nil {
+		r.Fatal(err)
+	}
+	isRestarting := func(h sandbox.Status) bool {
+		return h.Unit.ActiveState == "activating" || h.Unit.ActiveState == "deactivating"
+	}
+	for deadline := time.Now().Add(commandTimeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		hosts, err := box.List(r.Context())
+		if err != nil {
+			r.Fatal(err)
+		}
+		if !slices.ContainsFunc(hosts, isRestarting) {
+			return
+		}
+	}
+	r.Fatal("a wrecked member keeps restarting")
 }
 
 // typedCommand is a command of a page that has been started.

@@ -256,8 +256,6 @@ var unsteady = []struct {
 	{regexp.MustCompile(`\b\d+(\.\d+)?(ms|s)\b`), "TIME"},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:]+Z`), "DATE"},
 	{regexp.MustCompile(`DATE +(now|\d+ seconds?)`), "DATE AGE"},
-	// The unit of a wrecked member is restarted for a few seconds, and only until then is there something to stop.
-	{regexp.MustCompile(`also stop and mask etcd`), "also mask etcd"},
 	// The widths of columns depend on their values.
 	{regexp.MustCompile(`[ \t]+`), " "},
 	{regexp.MustCompile(`(?m)^ | $`), ""},
