@@ -332,6 +332,18 @@ func TestMemberThatRunsAndDoesNotServe(t *testing.T) {
 	}
 }
 
+// TestBusyHostDoesNotExplainOtherCluster: more CPU time cannot bring back a member that runs on the data of another cluster.
+func TestBusyHostDoesNotExplainOtherCluster(t *testing.T) {
+	f := watched()
+	f.hang(2)
+	f.Cluster.Members[2].Foreign = "c2"
+	f.Pace.Activity["c"].CPU.Throttled = 1
+	r := judge(f.Facts)
+	if found := r.Faults(); len(found) != 1 || found[0].Code != "member-in-other-cluster" || found[0].Need == NeedCPU {
+		t.Errorf("got %s, with %+v", summarize(r), found)
+	}
+}
+
 // TestProgressWithoutQuorum is a large database that takes minutes to load after a power cut.
 func TestProgressWithoutQuorum(t *testing.T) {
 	f := watched()

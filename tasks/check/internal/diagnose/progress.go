@@ -90,7 +90,9 @@ func (j *judge) findStall(h *facts.Host) *Obstacle {
 	awaitsElection := m.Version != "" && !j.HasQuorum()
 	lacksPeers := j.isCutOff(h) || (!j.HasQuorum() && slices.ContainsFunc(j.members, j.cannotBeReached))
 	rejectsPeers := len(h.Journal.RejectedSources) > 0
-	hasFault := m.Refused || awaitsElection || lacksPeers || rejectsPeers // which explains more than a shortage that may be usual there
+	isInOtherCluster := m.Foreign != ""
+	// Such a fault explains more than a shortage, which may be usual on the host.
+	hasFault := m.Refused || awaitsElection || lacksPeers || rejectsPeers || isInOtherCluster
 	lossy := j.listDroppingPeers(h.Name)
 	switch {
 	case a.LockedBy.PID != 0:
