@@ -332,15 +332,24 @@ func TestMemberThatRunsAndDoesNotServe(t *testing.T) {
 	}
 }
 
-// TestBusyHostDoesNotExplainOtherCluster: more CPU time cannot bring back a member that runs on the data of another cluster.
-func TestBusyHostDoesNotExplainOtherCluster(t *testing.T) {
-	f := watched()
-	f.hang(2)
-	f.Cluster.Members[2].Foreign = "c2"
-	f.Pace.Activity["c"].CPU.Throttled = 1
-	r := judge(f.Facts)
-	if found := r.Faults(); len(found) != 1 || found[0].Code != "member-in-other-cluster" || found[0].Need == NeedCPU {
-		t.Errorf("got %s, with %+v", summarize(r), found)
+// TestBusyHostDoesNotExplainDataFault: more CPU time cannot bring back a member that has no usable data.
+func TestBusyHostDoesNotExplainDataFault(t *testing.T) {
+	for name, change := range map[string]func(*fixture){
+		"runs in another cluster": func(f *fixture) { f.Cluster.Members[2].Foreign = "c2" },
+		"data of another cluster": func(f *fixture) { f.examine(2).Cluster = "c2" },
+		"data of another member":  func(f *fixture) { f.examine(2).Member = "9" },
+		"damaged database":        func(f *fixture) { f.examine(2).Problem = "invalid database" },
+	} {
+		f := watched()
+		f.Cluster = withData(3).Cluster
+		f.hang(2)
+		change(&f)
+		f.Pace.Activity["c"].CPU.Throttled = 1
+		found := judge(f.Facts).Faults()
+		isReplacement := func(r Remedy) bool { return r.Playbook == "replace-member" }
+		if len(found) != 1 || found[0].Need == NeedCPU || !slices.ContainsFunc(found[0].Remedies, isReplacement) {
+			t.Errorf("%s: got %+v, want a replacement", name, found)
+		}
 	}
 }
 

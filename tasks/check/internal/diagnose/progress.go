@@ -81,7 +81,8 @@ func (j *judge) listProgress(members ...world.Member) (all []Progress) {
 // findStall returns the resource for which the etcd on a host waits; nil if it serves, gets ahead, or shows none.
 func (j *judge) findStall(h *facts.Host) *Obstacle {
 	a, m := j.Pace.On(h.Name), world.Member{Host: h.Name}
-	if listed := j.Cluster.OnHost(h.Name); listed != nil {
+	listed := j.Cluster.OnHost(h.Name)
+	if listed != nil {
 		m = *listed
 	}
 	if !a.IsKnown() || h.Frozen || m.Health == world.Healthy || j.findProgress(m) != nil {
@@ -90,9 +91,9 @@ func (j *judge) findStall(h *facts.Host) *Obstacle {
 	awaitsElection := m.Version != "" && !j.HasQuorum()
 	lacksPeers := j.isCutOff(h) || (!j.HasQuorum() && slices.ContainsFunc(j.members, j.cannotBeReached))
 	rejectsPeers := len(h.Journal.RejectedSources) > 0
-	isInOtherCluster := m.Foreign != ""
+	hasUselessData := listed != nil && j.hasDataFault(m)
 	// Such a fault explains more than a shortage, which may be usual on the host.
-	hasFault := m.Refused || awaitsElection || lacksPeers || rejectsPeers || isInOtherCluster
+	hasFault := m.Refused || awaitsElection || lacksPeers || rejectsPeers || hasUselessData
 	lossy := j.listDroppingPeers(h.Name)
 	switch {
 	case a.LockedBy.PID != 0:
