@@ -11,7 +11,14 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-const secretDir = "/etc/secret"
+const (
+	secretDir  = "/etc/secret"
+	secretFile = secretDir + "/env"
+)
+
+func describeDenial(path string) string {
+	return "a start script uses " + path + `, which the SSH user is not allowed to read without become = "sudo"`
+}
 
 // deniedHost is a host on which each access to a file in secretDir fails with err.
 type deniedHost struct {
@@ -33,11 +40,21 @@ func (h deniedHost) Stat(ctx context.Context, path string) (conn.Info, error) {
 	return h.host.Stat(ctx, path)
 }
 
+func (h deniedHost) ReadDir(ctx context.Context, dir string) ([]conn.Info, error) {
+	if dir == secretDir {
+		return nil, h.err
+	}
+	return h.host.ReadDir(ctx, dir)
+}
+
 // readWithSecret reads a unit that sets a data directory. The unit's start script begins with the given commands.
 func readWithSecret(t *testing.T, begin string, err error) (etcdunit.Start, error) {
 	h := deniedHost{err: err, host: host{files: files{
-		unit:    "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\n",
-		wrapper: "#!/bin/bash\n" + begin + "\nexec /usr/bin/etcd \"$@\"\n",
+		unit:            "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\n",
+		wrapper:         "#!/bin/bash\n" + begin + "\nexec /usr/bin/etcd \"$@\"\n",
+		"/etc/":         "",
+		secretDir + "/": "",
+		"/etc/dir":      "/srv/etcd\n",
 	}}}
 	u := conn.Unit{
 		LoadState: "loaded", FragmentPath: unit, ExecStart: [][]string{{wrapper}},
@@ -48,13 +65,14 @@ func readWithSecret(t *testing.T, begin string, err error) (etcdunit.Start, erro
 
 // TestDeniedFileLeavesSettingsUnknown: the unit may be able to read a file that etcdplay may not read.
 func TestDeniedFileLeavesSettingsUnknown(t *testing.T) {
-	const want = "a start script uses /etc/secret/env, which the SSH user is not allowed to read"
-	for _, begin := range []string{
-		`set -a; . /etc/secret/env`,
-		`set -e; . /etc/secret/env`,
-		`read -r dir </etc/secret/env; set -- --data-dir=$dir`,
-		`[ -f /etc/secret/env ] && set -- --data-dir=/srv/etcd`,
+	for begin, denied := range map[string]string{
+		`set -a; . /etc/secret/env`:                             secretFile,
+		`set -e; . /etc/secret/env`:                             secretFile,
+		`read -r dir </etc/secret/env; set -- --data-dir=$dir`:  secretFile,
+		`[ -f /etc/secret/env ] && set -- --data-dir=/srv/etcd`: secretFile,
+		`for f in /etc/secret/*; do set -- --data-dir=$f; done`: secretDir,
 	} {
+		want := describeDenial(denied)
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil {
 			t.Fatalf("%s: %v", begin, err)
@@ -74,9 +92,12 @@ func TestDeniedFileLeavesSettingsUnknown(t *testing.T) {
 // TestUnreadFileHidesOnlyWhatDependsOnIt: the output of cat is unknown like that of any command, and a missing file sets nothing.
 func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 	for begin, want := range map[string]string{
-		`set -- --data-dir="$(cat /etc/secret/env)"`: "",
-		`PASSWORD=$(cat /etc/secret/env)`:            "/var/lib/etcd",
-		`. /etc/missing`:                             "/var/lib/etcd",
+		`set -- --data-dir="$(cat /etc/secret/env)"`:                 "",
+		`PASSWORD=$(cat /etc/secret/env)`:                            "/var/lib/etcd",
+		`set -- --data-dir="$(cat "$(readlink -f /etc)/dir")"`:       "",
+		`set -- --data-dir="$(cat -n /etc/dir)"`:                     "",
+		`set -- --data-dir="$(cat /etc/missing /dev/null /etc/dir)"`: "/srv/etcd",
+		`. /etc/missing`: "/var/lib/etcd",
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil {
@@ -85,6 +106,25 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 		dir, why := s.DataDir()
 		if dir.Value != want || (why == "") == (want == "") || s.Unclear() != "" {
 			t.Errorf("%s: the data directory is %q (%q, %q), want %q", begin, dir.Value, why, s.Unclear(), want)
+		}
+	}
+}
+
+// TestDeniedFileMayForceNewCluster: a file counts whichever command of the script reads the file.
+func TestDeniedFileMayForceNewCluster(t *testing.T) {
+	for _, begin := range []string{
+		`export $(cat /etc/secret/env)`,
+		`eval "$(cat /etc/secret/env)"`,
+		`exec env $(cat /etc/secret/env) /usr/bin/etcd`,
+		`cat /etc/secret/env | while read -r line; do export $line; done`,
+		`export $(grep -v '^#' /etc/secret/env | xargs)`,
+	} {
+		s, err := readWithSecret(t, begin, fs.ErrPermission)
+		if err != nil {
+			t.Fatalf("%s: %v", begin, err)
+		}
+		if by, why := s.ForcesNewCluster(); by != "" || why != describeDenial(secretFile) {
+			t.Errorf("%s: force-new-cluster is %q, because %q", begin, by, why)
 		}
 	}
 }

@@ -11,9 +11,9 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -56,8 +56,9 @@ type Start struct {
 }
 
 // Read determines what a unit would start with. The unit must be loaded. The result is
-// empty for a unit that starts nothing. A missing file has no settings; any other error
-// of reading a file is returned. more is read in the same round trip as the files of the unit.
+// empty for a unit that starts nothing. A missing file has no settings. A file that a start script
+// uses and the user may not read leaves settings unknown; any other error of reading a file is returned.
+// more is read in the same round trip as the files of the unit.
 //
 // A mask hides settings from Read. For the settings of a host, use ReadHost or ReadUnmasked.
 func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (Start, error) {
@@ -107,10 +108,7 @@ func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program c
 		return Start{}, err
 	}
 	s.sources = slices.Concat(files.Sources, t.Scripts, s.run.EnvFiles)
-	s.whyUnread = s.run.WhyUnread
-	if t.Denied != "" { // the script itself may be able to read the file, which may override any setting
-		s.whyUnread = fmt.Sprintf("a start script uses %s, which the SSH user is not allowed to read", t.Denied)
-	}
+	s.whyUnread = cmp.Or(t.WhyDenied(), s.run.WhyUnread)
 	if s.run.Spec != nil {
 		s.Env, s.Args = s.run.Etcd.Env, s.run.Etcd.Argv[1:]
 	}

@@ -21,7 +21,7 @@ type Chain struct {
 	code     string            // of the scripts, without comments
 	Dir      string            // to which a script has changed before it starts etcd; "" if to none
 	Broken   string            // why a script could not be evaluated; "" if all were
-	Denied   string            // the first path that a script uses and etcdplay may not read; "" if there is none
+	denials
 }
 
 // LastStep returns the last process that is known: etcd, or a program that starts it.

@@ -2,7 +2,6 @@ package script
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -25,8 +24,8 @@ import (
 type hostFiles struct {
 	conn.Reader
 	mu     sync.Mutex
-	err    error  // of the host, not of a file
-	denied string // the first path that etcdplay may not read, which the script itself may be able to read
+	err    error // of the host, not of a file
+	denied denials
 	opened []source.File
 }
 
@@ -49,8 +48,8 @@ func resolvePath(ctx context.Context, name string) string {
 	return path.Join("/", HostPaths(name))
 }
 
-// failures returns the first path that may not be read, and the last error of the host.
-func (h *hostFiles) failures() (denied string, err error) {
+// failures returns the paths that may not be read, and the last error of the host.
+func (h *hostFiles) failures() (denials, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.denied, h.err
@@ -64,7 +63,7 @@ func (h *hostFiles) noteError(name string, err error) error {
 	switch {
 	case err == nil || wasInterrupted || errors.Is(err, fs.ErrNotExist):
 	case errors.Is(err, fs.ErrPermission):
-		h.denied = cmp.Or(h.denied, name)
+		h.denied.add(denials{used: name})
 	default:
 		h.err = err
 	}
@@ -73,7 +72,7 @@ func (h *hostFiles) noteError(name string, err error) error {
 
 func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
 	name = resolvePath(ctx, name)
-	if flag&(os.O_WRONLY|os.O_RDWR) != 0 || name == "/dev/null" {
+	if flag&(os.O_WRONLY|os.O_RDWR) != 0 || name == os.DevNull {
 		return discardedWrites{strings.NewReader("")}, nil
 	}
 	content, err := h.readFile(ctx, name)
@@ -84,14 +83,13 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 	return discardedWrites{bytes.NewReader(content)}, nil
 }
 
-// printFiles does what cat does. The output for a file that etcdplay cannot read is unknown, because the script itself may be
-// able to read the file.
-func (h *hostFiles) printFiles(ctx context.Context, names []string) error {
+// printFiles does what cat does. The output for an option, or for a file that etcdplay cannot find or read, is unknown.
+func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error) {
 	for _, name := range names {
-		content, err := h.readFile(ctx, resolvePath(ctx, name))
+		content, err := h.readOperand(ctx, name)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return interp.ExitStatus(1)
+			exit = interp.ExitStatus(1)
 		case errors.Is(err, conn.ErrUnreachable):
 			return h.noteError(name, err)
 		case err != nil:
@@ -99,7 +97,25 @@ func (h *hostFiles) printFiles(ctx context.Context, names []string) error {
 		}
 		_, _ = interp.HandlerCtx(ctx).Stdout.Write(content) // it writes to memory and cannot fail
 	}
-	return nil
+	return exit
+}
+
+// readOperand reads the file that an argument of cat names.
+func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, error) {
+	if strings.HasPrefix(operand, "-") || strings.Contains(operand, cmdline.Unknown) {
+		return nil, errors.ErrUnsupported
+	}
+	name := resolvePath(ctx, operand)
+	if name == os.DevNull {
+		return nil, nil
+	}
+	content, err := h.readFile(ctx, name)
+	if errors.Is(err, fs.ErrPermission) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.denied.add(denials{printed: name})
+	}
+	return content, err
 }
 
 // discardedWrites is a file that discards what is written to it.

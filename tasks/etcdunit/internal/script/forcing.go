@@ -1,8 +1,10 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -24,13 +26,17 @@ func (t Chain) FindForcing(ctx context.Context, host conn.Reader, forcesIfFailin
 		doubted, at = t.findUncertain(texts)
 		doubt = "the start depends on the output of a command in " + at
 	}
-	if doubted, err = addNamedFiles(ctx, host, doubted); err != nil {
+	named, denied, err := readNamedFiles(ctx, host, doubted)
+	if err != nil {
 		return "", err
 	}
-	for _, text := range doubted {
+	for _, text := range slices.Concat(doubted, named) {
 		if line := findForcingLine(text); line > 0 {
 			return text.NameLine(line) + " mentions force-new-cluster, but " + doubt, nil
 		}
+	}
+	if unsearched := cmp.Or(t.printed, denied); unsearched != "" {
+		return describeDenial(unsearched), nil
 	}
 	if !slices.ContainsFunc(texts, func(s source.File) bool { return forcing.MatchString(withoutComments(s)) }) {
 		return "", nil
@@ -60,8 +66,9 @@ func findForcingLine(s source.File) int {
 	})
 }
 
-// addNamedFiles adds the small files whose paths are written in the texts. Logs tell of earlier starts, and are left out.
-func addNamedFiles(ctx context.Context, host conn.Reader, texts []source.File) ([]source.File, error) {
+// readNamedFiles returns the small files whose paths are written in the texts, and the first such path that may not be read.
+// Logs tell of earlier starts, and are left out.
+func readNamedFiles(ctx context.Context, host conn.Reader, texts []source.File) (files []source.File, denied string, err error) {
 	var paths []string
 	for _, s := range texts {
 		for _, p := range absolutePath.FindAllString(withoutComments(s), -1) {
@@ -70,7 +77,7 @@ func addNamedFiles(ctx context.Context, host conn.Reader, texts []source.File) (
 	}
 	paths = slices.DeleteFunc(paths, func(p string) bool { return strings.HasPrefix(p, "/var/log/") || strings.HasSuffix(p, ".log") })
 	if len(paths) == 0 {
-		return texts, nil
+		return nil, "", nil
 	}
 	named := lists.Map(paths, func(p string) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: p} })
 	conn.LookAt(ctx, host, named...)
@@ -79,9 +86,12 @@ func addNamedFiles(ctx context.Context, host conn.Reader, texts []source.File) (
 		if f.Err == nil && f.Info.Mode.IsRegular() && f.Info.Size > 0 && f.Info.Size <= maxScriptSize {
 			_, f.Err = h.readFile(ctx, f.Path)
 		}
-		if errors.Is(f.Err, conn.ErrUnreachable) { // other errors do not count: most of these are no files of settings
-			return nil, f.Err
+		switch { // other errors do not count: most of these are no files of settings
+		case errors.Is(f.Err, conn.ErrUnreachable):
+			return nil, "", f.Err
+		case errors.Is(f.Err, fs.ErrPermission):
+			denied = cmp.Or(denied, f.Path)
 		}
 	}
-	return append(texts, h.opened...), ctx.Err()
+	return h.opened, denied, ctx.Err()
 }

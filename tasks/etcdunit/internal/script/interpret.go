@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -111,7 +110,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	if err := errors.Join(hostErr, ctx.Err()); err != nil {
 		return nil, false, err
 	}
-	t.Denied = cmp.Or(t.Denied, denied)
+	t.denials.add(denied)
 	if run.Err() != nil && !etcd {
 		return nil, false, nil // the script waits for something
 	}

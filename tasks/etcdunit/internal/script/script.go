@@ -98,7 +98,7 @@ func (t *follower) followScripts(ctx context.Context, info conn.Glance) error {
 			return err
 		}
 		if next == nil {
-			t.Broken = cmp.Or(t.Broken, name+startsNothing)
+			t.Broken = name + startsNothing
 			return nil
 		}
 		t.Steps = append(t.Steps, *next)
