@@ -68,6 +68,7 @@ func TestFindCommit(t *testing.T) {
 		"go install of a commit": {debug.BuildInfo{Main: untagged}, "4f9aa048a6dd"},
 		"go install of a tag":    {debug.BuildInfo{Main: tagged}, ""},
 		"outside of git":         {debug.BuildInfo{Main: debug.Module{Path: modulePath, Version: "(devel)"}}, ""},
+		"in another repository":  {debug.BuildInfo{Main: debug.Module{Path: modulePath, Version: "(devel)"}, Settings: checkout("false")}, ""},
 		"site with a commit":     {debug.BuildInfo{Main: ofSite, Deps: []*debug.Module{&untagged}, Settings: checkout("true")}, "4f9aa048a6dd"},
 		"site with a tag":        {debug.BuildInfo{Main: ofSite, Deps: []*debug.Module{&tagged}, Settings: checkout("false")}, ""},
 	} {

@@ -63,8 +63,10 @@ func findCommit(info *debug.BuildInfo) string {
 	for _, s := range info.Settings {
 		settings[s.Key] = s.Value
 	}
-	// In a site's program, the settings describe the site's own repository.
-	isOwnCheckout := info.Main.Path == modulePath && settings["vcs.revision"] != ""
+	// The settings describe another repository in a site's program, and in a copy of the source within
+	// that repository. Go gives such a copy no version.
+	isOwnModule := info.Main.Path == modulePath && semver.IsValid(info.Main.Version)
+	isOwnCheckout := isOwnModule && settings["vcs.revision"] != ""
 	if !isOwnCheckout {
 		commit, _ := module.PseudoVersionRev(findModule(info).Version) // other versions name no commit
 		return commit
