@@ -22,11 +22,13 @@ jobs:
           go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
           check-latest: true
           cache: false # a release must not contain what another workflow has compiled
+      - run: make test
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"
       - uses: actions/attest@v4
         with:
           subject-checksums: dist/SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --prerelease="$IS_PRERELEASE" --notes-file CHANGELOG.md
+      - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --prerelease="$IS_PRERELEASE" --notes "$NOTES"
         env:
           GH_TOKEN: ${{ github.token }}
+          NOTES: The [changelog](${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/CHANGELOG.md) describes this version.
           IS_PRERELEASE: ${{ contains(github.ref_name, '-') }}
