@@ -254,7 +254,7 @@ var unsteady = []struct {
 	{regexp.MustCompile(`127\.\d+\.\d+\.(\d)`), "ADDRESS.$1"},
 	{regexp.MustCompile(`"[0-9a-f]{12,16}"`), `"MEMBER"`},
 	{regexp.MustCompile(`\b\d+(\.\d+)?(ms|s)\b`), "TIME"},
-	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:]+Z`), "DATE"},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:]+(Z| UTC)`), "DATE"},
 	{regexp.MustCompile(`DATE +(now|\d+ seconds?)`), "DATE AGE"},
 	// The widths of columns depend on their values.
 	{regexp.MustCompile(`[ \t]+`), " "},
