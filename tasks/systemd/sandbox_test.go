@@ -219,7 +219,8 @@ func TestUnitLaws(t *testing.T) {
 					if test.before == "looping" { // it changes by itself
 						return fmt.Sprint(u.ActiveState == "activating" || u.MainPID > 0)
 					}
-					return fmt.Sprint(u.ActiveState, u.SubState, u.MainPID, u.InvocationID, u.LoadState, u.DropInPaths)
+					_, err := b.spare.Stat(t.Context(), etcdunit.MaskPath(test.unit)) // systemd may not have read the mask
+					return fmt.Sprint(u.ActiveState, u.SubState, u.MainPID, u.InvocationID, u.LoadState, u.DropInPaths, err == nil)
 				},
 			})
 			if err := b.spare.Units().Stop(t.Context(), test.unit); err != nil {
