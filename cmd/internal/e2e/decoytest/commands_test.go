@@ -21,9 +21,10 @@ func (s *site) newCommand(t *testing.T, line string) *exec.Cmd {
 	return command
 }
 
-// run returns the output of etcdplay as one line, with the exit code at its end.
-func (s *site) run(t *testing.T, line string) string {
+// run returns the output of etcdplay as one line, with the exit code at its end. more are arguments with spaces.
+func (s *site) run(t *testing.T, line string, more ...string) string {
 	command := s.newCommand(t, line)
+	command.Args = append(command.Args, more...)
 	out, _ := command.CombinedOutput() // the exit code tells
 	return fmt.Sprintf("%s [exit %d]", strings.Join(strings.Fields(string(out)), " "), command.ProcessState.ExitCode())
 }
@@ -98,7 +99,14 @@ func TestWayOut(t *testing.T) {
 	if printed == "" {
 		t.Fatalf("got %s\nwant the commands that stop the decoy and join its hosts", report)
 	}
-	for line := range strings.SplitSeq(printed, " etcdplay ") {
+	lines := strings.Split(printed, " etcdplay ")
+	stop, joins := lines[0]+" --yes", lines[1:]
+	typed := "stop cluster " + s.decoy.id
+	s.checkSpared(t, stop, typed, func() string { return s.run(t, stop) }) // the decoy has keys, so --yes is not enough
+	if said := s.run(t, stop, "--confirm="+typed); !strings.HasSuffix(said, succeeded) {
+		t.Fatalf("%s: got %s, want success", stop, said)
+	}
+	for _, line := range joins {
 		if said := s.run(t, line+" --yes"); !strings.HasSuffix(said, succeeded) {
 			t.Fatalf("%s: got %s, want success", line, said)
 		}
