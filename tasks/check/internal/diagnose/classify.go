@@ -162,7 +162,8 @@ func (j *judge) mayServeOthers(m world.Member) bool {
 // that the member is one of them.
 func (j *judge) mayBeInQuorum(m world.Member) bool {
 	h := j.Host(m.Host)
-	return j.Cluster.Budget().Tolerance() < 0 && !h.IsIdle() && !h.Frozen
+	mayRunMember := !h.IsIdle() && !h.Frozen && !j.runsAsOtherMember(m, h)
+	return j.Cluster.Budget().Tolerance() < 0 && mayRunMember
 }
 
 func (j *judge) classifyAddress(m world.Member) recovery.Address {

@@ -32,7 +32,7 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 			continue
 		}
 		r.Condition = findCondition(s)
-		r.Manual = s.Doubt != recovery.Shown || j.choosesBetweenDiverged(s)
+		r.Manual = s.Doubt != recovery.Shown || j.choosesBetweenDiverged(s) || j.mayRestoreWrongMember(s)
 		if r.Source != nil && r.Source.LacksRevisions { // it is no better than a partial salvage
 			r.Manual = true
 			f.require(cmp.Or(f.Need, NeedData), f.Hosts...)

@@ -46,16 +46,22 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 
 // chooseSnapshotHost returns a host with the right data, if not all members have that; else "".
 func (j *judge) chooseSnapshotHost() string {
-	isUnsuitable := func(m world.Member) bool { return j.differs(m) || j.isDuplicated(m) }
-	if !slices.ContainsFunc(j.members, isUnsuitable) {
+	if !slices.ContainsFunc(j.members, j.isUnfitForSnapshot) {
 		return ""
 	}
 	for _, m := range j.Cluster.Complete() {
-		if j.Host(m.Host).IsObserved() && !isUnsuitable(m) {
+		if j.Host(m.Host).IsObserved() && !j.isUnfitForSnapshot(m) {
 			return m.Host
 		}
 	}
 	return ""
+}
+
+func (j *judge) isUnfitForSnapshot(m world.Member) bool { return j.differs(m) || j.isDuplicated(m) }
+
+// mayRestoreWrongMember reports whether the step takes a snapshot of any member, although not all have the right data.
+func (j *judge) mayRestoreWrongMember(s recovery.Step) bool {
+	return s.Action == recovery.Rebuild && slices.ContainsFunc(j.members, j.isUnfitForSnapshot) && j.chooseSnapshotHost() == ""
 }
 
 // isDuplicated reports whether another host runs on a copy of the member's data. The member then exits whenever the leader
