@@ -137,7 +137,7 @@ func TestDiagnosis(t *testing.T) {
 		"stopped":                       {change: func(f *fixture) { f.fail(1) }, want: "start-member hosts=b"},
 		"damaged, whatever it says":     {change: func(f *fixture) { damage(f.fail(1)) }, want: "replace-member failed=b"},
 		"data of another member":        {change: func(f *fixture) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
-		"it acts as another member":     {change: func(f *fixture) { f.fail(1).Member = "1"; f.wait(1) }, want: "restore-v3 snapshot_on=c even_if_healthy=true"},
+		"it acts as another member":     {change: (*fixture).runOnCopy, want: "restore-v3 snapshot_on=c even_if_healthy=true"},
 		"its program cannot be run":     {change: func(f *fixture) { f.fail(1); f.Hosts[1].ExitCode = 203 }, want: "start-member hosts=b; program b"},
 		"it waits on a log that is cut": {members: 1, change: func(f *fixture) { f.cutPower()[0].Index = 60; f.wait(0) }, want: "recover-quorum-v3"},
 		"it serves as another cluster": {

@@ -26,8 +26,8 @@ func (j *judge) judgeData() {
 			j.offerReplacement(j.add(Critical, "data-differs", j.Label(id), DataDiffers{Damage: d.Damage[id]}), id)
 		}
 	}
-	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {
-		j.judgeNoMajority()
+	if j.lacksMajority() {
+		j.offerEachSource(j.add(Critical, "data-differs", wholeCluster, NoMajority{}))
 	}
 	missing := lists.Filter(d.Missing, func(id string) bool {
 		m := j.Cluster.Member(id)
@@ -40,8 +40,19 @@ func (j *judge) judgeData() {
 	}
 }
 
-func (j *judge) judgeNoMajority() {
-	f := j.add(Critical, "data-differs", wholeCluster, NoMajority{}).require(NeedData)
+// isCompared reports whether this check has found a difference, or equal data on all members.
+func (j *judge) isCompared() bool {
+	return j.Data != nil && (!j.Data.Equal || len(j.Data.Missing) == 0)
+}
+
+// lacksMajority reports whether the data differs, and nothing shows which members have the right data.
+func (j *judge) lacksMajority() bool {
+	return j.Data != nil && !j.Data.Equal && len(j.Data.Different) == 0 && len(j.Cluster.Lacking()) == 0
+}
+
+// offerEachSource lets a person choose the member whose data all members get.
+func (j *judge) offerEachSource(f *Finding) {
+	f.require(NeedData)
 	for _, h := range j.Hosts {
 		if m := j.ServingOn(h.Name); m != nil {
 			f.offer(j.restoreFrom(*m)...)

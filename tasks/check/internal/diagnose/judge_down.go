@@ -26,7 +26,7 @@ func (j *judge) judgeDown(m world.Member) {
 		code, p = "member-not-started", MemberNotStarted{endsTolerance, down.CannotJoin}
 	}
 	if j.mayBeInQuorum(m) {
-		f := j.add(Warning, code, j.LabelOf(m), MemberHidden{down})
+		f := j.add(Warning, code, j.LabelOf(m), MemberHidden{Down: down, CopyOn: j.findCopy(m)})
 		f.Passing = true
 		return
 	}

@@ -79,7 +79,10 @@ type (
 	// MemberInOtherCluster runs on the data of another cluster.
 	MemberInOtherCluster struct{ ClusterID string }
 	// MemberHidden does not answer here, but the cluster could have no quorum without such members.
-	MemberHidden struct{ Down Down }
+	MemberHidden struct {
+		Down   Down
+		CopyOn string // the host that runs on a copy of the member's data, if any
+	}
 	// MemberWithoutRoute cannot be asked, because its host prohibits forwarding.
 	MemberWithoutRoute struct{ Member world.Member }
 	// MemberRefuses does not accept etcdplay, or the other way round.

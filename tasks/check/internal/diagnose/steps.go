@@ -27,12 +27,18 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		if s.Doubt == recovery.Unproven && f.Cure.blamesSettings() { // the failed start does not speak against the data
 			continue
 		}
+		if _, isKnown := j.chooseSnapshotHost(); s.Action == recovery.Rebuild && !isKnown {
+			s.DoubtReason = "each member that serves may have wrong data"
+			j.noteChoice(f, s)
+			j.offerEachSource(f)
+			continue
+		}
 		r := j.remedyFor(s)
 		if r.Playbook == "" {
 			continue
 		}
 		r.Condition = findCondition(s)
-		r.Manual = s.Doubt != recovery.Shown || j.choosesBetweenDiverged(s) || j.mayRestoreWrongMember(s)
+		r.Manual = s.Doubt != recovery.Shown || j.choosesBetweenDiverged(s)
 		if r.Source != nil && r.Source.LacksRevisions { // it is no better than a partial salvage
 			r.Manual = true
 			f.require(cmp.Or(f.Need, NeedData), f.Hosts...)

@@ -1,8 +1,6 @@
 package diagnose
 
 import (
-	"slices"
-
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -25,7 +23,7 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	case s.Action == recovery.Force:
 		return j.forceNewCluster(s.On[0], vars)
 	case s.Action == recovery.Rebuild:
-		if host := j.chooseSnapshotHost(); host != "" {
+		if host, _ := j.chooseSnapshotHost(); host != "" {
 			vars = append(vars, "snapshot_on="+host)
 		}
 		return j.restorePresent(vars...)
@@ -42,35 +40,6 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 		return j.newRestore(LosesWritesSinceBackup, source, vars...)
 	}
 	return j.newRecovery(LosesWritesBeyondDatabase, "recover-quorum-v3", vars...)
-}
-
-// chooseSnapshotHost returns a host with the right data, if not all members have that; else "".
-func (j *judge) chooseSnapshotHost() string {
-	if !slices.ContainsFunc(j.members, j.isUnfitForSnapshot) {
-		return ""
-	}
-	for _, m := range j.Cluster.Complete() {
-		if j.Host(m.Host).IsObserved() && !j.isUnfitForSnapshot(m) {
-			return m.Host
-		}
-	}
-	return ""
-}
-
-func (j *judge) isUnfitForSnapshot(m world.Member) bool { return j.differs(m) || j.isDuplicated(m) }
-
-// mayRestoreWrongMember reports whether the step takes a snapshot of any member, although not all have the right data.
-func (j *judge) mayRestoreWrongMember(s recovery.Step) bool {
-	return s.Action == recovery.Rebuild && slices.ContainsFunc(j.members, j.isUnfitForSnapshot) && j.chooseSnapshotHost() == ""
-}
-
-// isDuplicated reports whether another host runs on a copy of the member's data. The member then exits whenever the leader
-// counts on entries that only the other has stored.
-func (j *judge) isDuplicated(m world.Member) bool {
-	return j.anyHost(func(h *facts.Host) bool {
-		hasItsData := h.Data != nil && h.Data.Cluster == j.ID && h.Data.Member == m.ID
-		return h.Name != m.Host && h.Runs() && hasItsData
-	})
 }
 
 // listChoicesOfData returns the variables that a new cluster needs in place of one without a quorum, if the hosts have

@@ -31,6 +31,10 @@ func (w Writer) memberProblem(f *diagnose.Finding) *Text {
 	case diagnose.MemberInOtherCluster:
 		return say(fmt.Sprintf("Member %s runs on the data of another cluster, %s.", f.About, p.ClusterID), "")
 	case diagnose.MemberHidden:
+		if p.CopyOn != "" {
+			return say(fmt.Sprintf("Member %s does not serve (%s), and etcd on %s runs on a copy of its data.", f.About, w.describeDown(p.Down), p.CopyOn),
+				"The copy takes the leader's connection from the original, so repair "+p.CopyOn+" first.")
+		}
 		return say(fmt.Sprintf("Member %s does not serve requests from this machine (%s), but the cluster has a quorum, so it probably serves other clients.", f.About, w.describeDown(p.Down)),
 			"Check the network between this machine and the member's host.")
 	case diagnose.MemberWithoutRoute:

@@ -1,0 +1,89 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
+)
+
+// runOnCopy lets the host b run on a copy of the data of a. Only c is then left as the source of a rebuild.
+func (f *fixture) runOnCopy() {
+	f.fail(1).Member = "1"
+	f.wait(1)
+}
+
+func (f *fixture) raiseCorrupt(id string) {
+	f.Cluster.Alarms = []world.Alarm{{Member: id, Kind: world.Corrupt}}
+}
+
+// storeDifference adds a backup that has found other data on this member than on the majority.
+func (f *fixture) storeDifference(id string) {
+	f.addBackup(30)
+	found := now.Add(-time.Hour)
+	f.Backups[0].Backups[0].Hashes = sources.HashCheck{
+		Attempted:  found,
+		Difference: &sources.HashDifference{Time: found, Members: []string{id}, HasMajority: true},
+	}
+}
+
+// TestRebuildTakesNoSuspectedData: all members get the data of the snapshot, so repair needs a source against which nothing speaks.
+func TestRebuildTakesNoSuspectedData(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(f *fixture)
+		isChosen bool
+	}{
+		"no suspicion":                   {func(*fixture) {}, true},
+		"an alarm of another member":     {func(f *fixture) { f.raiseCorrupt("1") }, true},
+		"an alarm":                       {func(f *fixture) { f.raiseCorrupt("3") }, false},
+		"a difference of another member": {func(f *fixture) { f.storeDifference("1") }, true},
+		"a difference in a backup":       {func(f *fixture) { f.storeDifference("3") }, false},
+		"a difference without majority":  {func(f *fixture) { f.Data = &etcd.Comparison{Missing: []string{"2"}} }, false},
+		"an alarm that a comparison refutes": {
+			func(f *fixture) {
+				f.raiseCorrupt("3")
+				f.Data = &etcd.Comparison{Missing: []string{"2"}, Different: []string{"1"}}
+			},
+			true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := withData(3)
+			f.runOnCopy()
+			c.change(&f)
+			r := judge(f.Facts)
+			_, next, isChosen := r.ChooseRemedy(func(r Remedy) bool { return r.Playbook != "restore-v3" })
+			if isChosen != c.isChosen || isChosen != slices.Contains(next.Vars, "snapshot_on=c") {
+				t.Fatalf("repair takes the step %q", next.Command)
+			}
+			if isChosen {
+				return
+			}
+			down := r.Findings[slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Code == "member-down" })]
+			choices := lists.Map(down.Remedies, func(r Remedy) string { return r.Vars[0] })
+			if down.Need != NeedData || !slices.Equal(choices, []string{"snapshot_on=a", "snapshot_on=c"}) {
+				t.Fatalf("a person is not asked to choose the source: %+v", down)
+			}
+			if cost := down.Remedies[1].Cost; !strings.HasPrefix(cost, "Only if the data on c is right") {
+				t.Errorf("the condition is missing in %q", cost)
+			}
+		})
+	}
+}
+
+// TestOriginalOfACopyIsNoNetworkFault: the copy takes the leader's connection from the original.
+func TestOriginalOfACopyIsNoNetworkFault(t *testing.T) {
+	drills := readRecordings(t)
+	name := "seed=9 members=3 release=3.6 promoted=0 debian=false tls=false auth=false id=true cut=false " +
+		"faults=data-of-other-member@1+database-missing@3 (the copied member does not serve)"
+	r := judge(drills[name][0])
+	original := r.Findings[slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Passing })]
+	if !strings.Contains(original.Cause, "etcd on demo-etcd-1 runs on a copy of its data") || strings.Contains(original.Cure, "network") {
+		t.Errorf("got %q and %q", original.Cause, original.Cure)
+	}
+}
