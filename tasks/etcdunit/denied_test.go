@@ -95,6 +95,8 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 		`set -- --data-dir="$(cat /etc/secret/env)"`:                 "",
 		`PASSWORD=$(cat /etc/secret/env)`:                            "/var/lib/etcd",
 		`set -- --data-dir="$(cat "$(readlink -f /etc)/dir")"`:       "",
+		`set -- --data-dir="$(<"$(readlink -f /etc)/dir")"`:          "",
+		`set -- --data-dir="$(cat <"$(readlink -f /etc)/dir")/x"`:    "",
 		`set -- --data-dir="$(cat -n /etc/dir)"`:                     "",
 		`set -- --data-dir="$(cat /etc/missing /dev/null /etc/dir)"`: "/srv/etcd",
 		`. /etc/missing`: "/var/lib/etcd",

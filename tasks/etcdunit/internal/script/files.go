@@ -20,6 +20,9 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
 
+// unknownText stands for the content of a file, or the output of a program, that etcdplay cannot know.
+const unknownText = cmdline.Unknown + "\n"
+
 // hostFiles gives a script read-only access to the files of a host.
 type hostFiles struct {
 	conn.Reader
@@ -75,6 +78,9 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 	if flag&(os.O_WRONLY|os.O_RDWR) != 0 || name == os.DevNull {
 		return discardedWrites{strings.NewReader("")}, nil
 	}
+	if strings.Contains(name, cmdline.Unknown) { // a computed path, which may well exist
+		return discardedWrites{strings.NewReader(unknownText)}, nil
+	}
 	content, err := h.readFile(ctx, name)
 	if err != nil {
 		// Any other type of error ends the script, but a shell goes on after a file that it cannot open.
@@ -83,7 +89,7 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 	return discardedWrites{bytes.NewReader(content)}, nil
 }
 
-// printFiles does what cat does. The output for an option, or for a file that etcdplay cannot find or read, is unknown.
+// printFiles does what cat does. The output is unknown for an option, a computed path, or a file that etcdplay may not read.
 func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error) {
 	for _, name := range names {
 		content, err := h.readOperand(ctx, name)
@@ -93,7 +99,7 @@ func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error)
 		case errors.Is(err, conn.ErrUnreachable):
 			return h.noteError(name, err)
 		case err != nil:
-			content = []byte(cmdline.Unknown + "\n")
+			content = []byte(unknownText)
 		}
 		_, _ = interp.HandlerCtx(ctx).Stdout.Write(content) // it writes to memory and cannot fail
 	}

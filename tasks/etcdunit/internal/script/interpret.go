@@ -60,7 +60,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 		case name == "cat" && len(argv) > 1:
 			return h.printFiles(ctx, argv[1:])
 		default:
-			_, _ = io.WriteString(shell.Stdout, cmdline.Unknown+"\n")
+			_, _ = io.WriteString(shell.Stdout, unknownText)
 			if t.failing {
 				return interp.ExitStatus(1)
 			}
