@@ -6,7 +6,10 @@ on:
 permissions:
   contents: read
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
   dist:
+    needs: test
     runs-on: ubuntu-24.04
     permissions:
       contents: write # for the release
@@ -22,7 +25,6 @@ jobs:
           go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
           check-latest: true
           cache: false # a release must not contain what another workflow has compiled
-      - run: make test
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"
       - uses: actions/attest@v4
         with:

@@ -1,5 +1,9 @@
 name: test
-on: [push, pull_request]
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_call: # dist.yml tests a tag
 permissions:
   contents: read
 jobs:
@@ -7,6 +11,8 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # some tests read the playbooks of released commits
       - uses: actions/setup-go@v7
         with:
           go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names

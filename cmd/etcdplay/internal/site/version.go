@@ -31,7 +31,7 @@ func Version() string {
 }
 
 // Commit returns the first 12 digits of the commit of etcdplay that this binary was built from,
-// followed by "+dirty" if the checkout had uncommitted changes. It returns "" if Go did not
+// followed by "+dirty" if the checkout had uncommitted changes or untracked files. It returns "" if Go did not
 // record the commit, as with go install of a tagged version, or a build outside of git.
 func Commit() string {
 	if info, ok := readBuildInfo(); ok {
