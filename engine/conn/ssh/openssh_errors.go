@@ -29,6 +29,9 @@ var interactivePattern = lazyregexp.New(`Permission denied \([^)]*(keyboard-inte
 // droppedPattern matches the end of a connection to an address, and not to another ssh.
 var droppedPattern = lazyregexp.New(`Connection (closed|reset) by [0-9a-f.:]+ port`)
 
+// jumpEndedPattern matches a read from the ssh to the jump host, or a write to it, after that ssh has ended.
+var jumpEndedPattern = lazyregexp.New(`by UNKNOWN port|to UNKNOWN port \d+: Broken pipe`)
+
 // masterError turns the log of an ssh that could not connect into an error that wraps
 // conn.ErrRefused or conn.ErrUnreachable. An unknown key can be added to knownHosts.
 func masterError(knownHosts, said string) error {
@@ -55,7 +58,7 @@ func masterError(knownHosts, said string) error {
 	if kind == conn.ErrUnreachable && droppedPattern.MatchString(text) {
 		err = fmt.Errorf("%w; %w", err, errDropped)
 	}
-	if strings.Contains(text, "by UNKNOWN port") && !shownKeyPattern.MatchString(said) { // the ssh to the jump host has ended first
+	if jumpEndedPattern.MatchString(text) && !shownKeyPattern.MatchString(said) {
 		return jumpError{err}
 	}
 	return err
