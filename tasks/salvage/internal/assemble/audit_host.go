@@ -127,20 +127,23 @@ func (a *audit) checkLiveRows() {
 	}
 }
 
-// checkTornRows doubts each large value after a revision that the WAL cannot verify. The disk has lost writes of that
-// time, and a page in the middle of a value has no header that would show its loss.
+// checkTornRows doubts the values after a revision that may be torn. The disk has lost writes of that time.
 func (a *audit) checkTornRows(wal *entries.WAL, after int64) {
 	if after >= a.base.revision {
 		return
 	}
 	for r := range a.base.rows {
-		if r.Revision <= after || !r.Overflows || !r.IsPut() || !a.latest.get(r.Key).is(r) {
-			continue
-		}
-		if !slices.ContainsFunc(wal.Spans, func(s *entries.Span) bool { return s.FindPut(r.Key, r.Value, 0) != 0 }) {
+		if r.Revision > after && mayBeTorn(r, wal) && a.latest.get(r.Key).is(r) {
 			a.doubts[string(r.Key)] = isGarbled
 		}
 	}
+}
+
+// mayBeTorn reports whether a row has a large value that the WAL cannot verify. A page in the middle of a value has no
+// header that would show its loss.
+func mayBeTorn(r pages.Row, wal *entries.WAL) bool {
+	hasPut := func(s *entries.Span) bool { return s.FindPut(r.Key, r.Value, 0) != 0 }
+	return r.Overflows && r.IsPut() && !slices.ContainsFunc(wal.Spans, hasPut)
 }
 
 // hasWrongKeys reports whether the base lacks a put or a deletion.
