@@ -52,6 +52,7 @@ func readWithSecret(t *testing.T, begin string, err error) (etcdunit.Start, erro
 	h := deniedHost{err: err, host: host{files: files{
 		unit:            "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\n",
 		wrapper:         "#!/bin/bash\n" + begin + "\nexec /usr/bin/etcd \"$@\"\n",
+		"//":            "", // the root directory
 		"/etc/":         "",
 		secretDir + "/": "",
 		"/etc/dir":      "/srv/etcd\n",
@@ -63,16 +64,22 @@ func readWithSecret(t *testing.T, begin string, err error) (etcdunit.Start, erro
 	return etcdunit.Read(t.Context(), h, u)
 }
 
-// TestDeniedFileLeavesSettingsUnknown: the unit may be able to read a file that etcdplay may not read.
-func TestDeniedFileLeavesSettingsUnknown(t *testing.T) {
-	for begin, denied := range map[string]string{
-		`set -a; . /etc/secret/env`:                             secretFile,
-		`set -e; . /etc/secret/env`:                             secretFile,
-		`read -r dir </etc/secret/env; set -- --data-dir=$dir`:  secretFile,
-		`[ -f /etc/secret/env ] && set -- --data-dir=/srv/etcd`: secretFile,
-		`for f in /etc/secret/*; do set -- --data-dir=$f; done`: secretDir,
+// TestUnreadFileLeavesSettingsUnknown: the unit may be able to read a file that etcdplay may not read or cannot find.
+func TestUnreadFileLeavesSettingsUnknown(t *testing.T) {
+	const computed = "a start script reads a file whose path depends on the output of a command"
+	denied := describeDenial(secretFile)
+	for begin, want := range map[string]string{
+		`set -a; . /etc/secret/env`:                             denied,
+		`set -e; . /etc/secret/env`:                             denied,
+		`read -r dir </etc/secret/env; set -- --data-dir=$dir`:  denied,
+		`[ -f /etc/secret/env ] && set -- --data-dir=/srv/etcd`: denied,
+		`for f in /etc/secret/*; do set -- --data-dir=$f; done`: describeDenial(secretDir),
+
+		`set -e; . "/etc/$(hostname).env"; set -- --data-dir="${DIR:-/srv/default}"`: computed,
+		`while read -r line; do export "$line"; done <"/etc/$(hostname).env"`:        computed,
+		`set -- --data-dir="$(<"$(find-bin)/../etc/dir")"`:                           computed,
+		`set -- --data-dir="$(cat <"$(find-etc)/dir")/x"`:                            computed,
 	} {
-		want := describeDenial(denied)
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil {
 			t.Fatalf("%s: %v", begin, err)
@@ -94,11 +101,13 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 	for begin, want := range map[string]string{
 		`set -- --data-dir="$(cat /etc/secret/env)"`:                 "",
 		`PASSWORD=$(cat /etc/secret/env)`:                            "/var/lib/etcd",
-		`set -- --data-dir="$(cat "$(readlink -f /etc)/dir")"`:       "",
-		`set -- --data-dir="$(<"$(readlink -f /etc)/dir")"`:          "",
-		`set -- --data-dir="$(cat <"$(readlink -f /etc)/dir")/x"`:    "",
+		`set -- --data-dir="$(cat "$(find-etc)/dir")"`:               "",
 		`set -- --data-dir="$(cat -n /etc/dir)"`:                     "",
 		`set -- --data-dir="$(cat /etc/missing /dev/null /etc/dir)"`: "/srv/etcd",
+		`set -- --data-dir="$(<"$(readlink -f /etc)/dir")"`:          "/srv/etcd",
+		`cd /etc; set -- --data-dir="$(realpath dir)"`:               "/etc/dir",
+		`set -- --data-dir="$(realpath /etc/secret/env)"`:            "",
+		`set -- --data-dir="$(realpath /etc/link/..)"`:               "",
 		`. /etc/missing`: "/var/lib/etcd",
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)

@@ -108,7 +108,7 @@ func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program c
 		return Start{}, err
 	}
 	s.sources = slices.Concat(files.Sources, t.Scripts, s.run.EnvFiles)
-	s.whyUnread = cmp.Or(t.WhyDenied(), s.run.WhyUnread)
+	s.whyUnread = cmp.Or(t.WhyUnread(), s.run.WhyUnread)
 	if s.run.Spec != nil {
 		s.Env, s.Args = s.run.Etcd.Env, s.run.Etcd.Argv[1:]
 	}

@@ -21,12 +21,14 @@ func TestForcingOnAnyWay(t *testing.T) {
 	)
 	line := regexp.MustCompile(`:\d+`)
 	for begin, want := range map[string]string{
-		`if [ "$(id -u)" = 0 ]; then set -- --force-new-cluster; fi`:                wrapper + output,
-		`me=$(hostname); name=${me%%.*}; [[ $name = a ]] && ` + force:               wrapper + output,
-		`case $(hostname) in a) ` + force + `;; esac`:                               wrapper + output,
-		`if (( $(id -u) == 1 )); then F=/etc/force; . "$F"; fi`:                     "/etc/force" + output,
-		`HERE=$(dirname "$(readlink -f "$0")"); . "$HERE/force"`:                    "/usr/local/bin/force" + output,
-		`ip a | while read -r l; do [ "$l" = a ] && etcd --force-new-cluster; done`: wrapper + output,
+		`if [ "$(id -u)" = 0 ]; then set -- --force-new-cluster; fi`:                   wrapper + output,
+		`me=$(hostname); name=${me%%.*}; [[ $name = a ]] && ` + force:                  wrapper + output,
+		`case $(hostname) in a) ` + force + `;; esac`:                                  wrapper + output,
+		`if (( $(id -u) == 1 )); then F=/etc/force; . "$F"; fi`:                        "/etc/force" + output,
+		`HERE=$(dirname "$(readlink -f "$0")"); . "$HERE/force"`:                       sure,
+		`HERE=$(dirname "$(command -v start)"); [ "$(id -u)" = 0 ] && . "$HERE/force"`: "/usr/local/bin/force" + output,
+		`HERE=$(dirname "$(which start)"); . "$HERE/force"`:                            "a file whose path depends on the output of a command",
+		`ip a | while read -r l; do [ "$l" = a ] && etcd --force-new-cluster; done`:    wrapper + output,
 		`. /etc/root-only`:                                                                 "/etc/root-only" + output,
 		`export $(grep -v '^#' /etc/force | xargs)`:                                        "/etc/force" + output,
 		`[ "$(id -u)" = 0 ] && exec /opt/recover`:                                          "/opt/recover" + output,

@@ -40,3 +40,25 @@ func TestScriptIsNotAsked(t *testing.T) {
 		}
 	}
 }
+
+// TestScriptFindsItsFiles has a start script behind a link, which reads the file beside the script's real directory.
+func TestScriptFindsItsFiles(t *testing.T) {
+	const script = `#!/bin/sh
+. "$(dirname "$(readlink -f "$0")")/../env"
+exec /no/bin/etcd --data-dir="$DIR"
+`
+	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "current")
+	here, err := local.Dial("here")
+	err = errors.Join(err,
+		os.Mkdir(filepath.Join(dir, "bin"), 0o700),
+		os.WriteFile(filepath.Join(dir, "bin/start"), []byte(script), 0o700),
+		os.WriteFile(filepath.Join(dir, "env"), []byte("DIR=/srv/etcd\n"), 0o600),
+		os.Symlink(filepath.Join(dir, "bin"), link))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := etcdunit.Read(t.Context(), here, conn.Unit{LoadState: "loaded", ExecStart: [][]string{{link + "/start"}}})
+	if dataDir, why := s.DataDir(); err != nil || dataDir.Value != "/srv/etcd" {
+		t.Errorf("the data directory is %q (%q, %v)", dataDir.Value, why, err)
+	}
+}

@@ -21,7 +21,7 @@ type Chain struct {
 	code     string            // of the scripts, without comments
 	Dir      string            // to which a script has changed before it starts etcd; "" if to none
 	Broken   string            // why a script could not be evaluated; "" if all were
-	denials
+	unreadPaths
 }
 
 // LastStep returns the last process that is known: etcd, or a program that starts it.
@@ -66,6 +66,6 @@ func (t Chain) Programs(etcd string) (all []string) {
 	}
 	return slices.DeleteFunc(lists.Union(all, []string{etcd}), func(p string) bool {
 		isRelative := strings.Contains(p, "/") && !path.IsAbs(p) // to where a script is by then
-		return p == "" || strings.Contains(p, cmdline.Unknown) || isRelative
+		return p == "" || isComputed(p) || isRelative
 	})
 }

@@ -28,7 +28,7 @@ type hostFiles struct {
 	conn.Reader
 	mu     sync.Mutex
 	err    error // of the host, not of a file
-	denied denials
+	unread unreadPaths
 	opened []source.File
 }
 
@@ -51,11 +51,17 @@ func resolvePath(ctx context.Context, name string) string {
 	return path.Join("/", HostPaths(name))
 }
 
-// failures returns the paths that may not be read, and the last error of the host.
-func (h *hostFiles) failures() (denials, error) {
+// failures returns the paths that could not be read, and the last error of the host.
+func (h *hostFiles) failures() (unreadPaths, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.denied, h.err
+	return h.unread, h.err
+}
+
+func (h *hostFiles) noteUnread(paths unreadPaths) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.unread.add(paths)
 }
 
 // noteError keeps an error that the script would not get on the host, and returns the error.
@@ -66,7 +72,7 @@ func (h *hostFiles) noteError(name string, err error) error {
 	switch {
 	case err == nil || wasInterrupted || errors.Is(err, fs.ErrNotExist):
 	case errors.Is(err, fs.ErrPermission):
-		h.denied.add(denials{used: name})
+		h.unread.add(unreadPaths{used: name})
 	default:
 		h.err = err
 	}
@@ -74,12 +80,14 @@ func (h *hostFiles) noteError(name string, err error) error {
 }
 
 func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
-	name = resolvePath(ctx, name)
-	if flag&(os.O_WRONLY|os.O_RDWR) != 0 || name == os.DevNull {
+	isWritten := flag&(os.O_WRONLY|os.O_RDWR) != 0
+	if isComputed(name) && !isWritten { // before resolvePath, because a .. would remove the computed part
+		h.noteUnread(unreadPaths{used: name})
 		return discardedWrites{strings.NewReader("")}, nil
 	}
-	if strings.Contains(name, cmdline.Unknown) { // a computed path, which may well exist
-		return discardedWrites{strings.NewReader(unknownText)}, nil
+	name = resolvePath(ctx, name)
+	if isWritten || name == os.DevNull {
+		return discardedWrites{strings.NewReader("")}, nil
 	}
 	content, err := h.readFile(ctx, name)
 	if err != nil {
@@ -108,7 +116,7 @@ func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error)
 
 // readOperand reads the file that an argument of cat names.
 func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, error) {
-	if strings.HasPrefix(operand, "-") || strings.Contains(operand, cmdline.Unknown) {
+	if strings.HasPrefix(operand, "-") || isComputed(operand) {
 		return nil, errors.ErrUnsupported
 	}
 	name := resolvePath(ctx, operand)
@@ -117,11 +125,26 @@ func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, er
 	}
 	content, err := h.readFile(ctx, name)
 	if errors.Is(err, fs.ErrPermission) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.denied.add(denials{printed: name})
+		h.noteUnread(unreadPaths{printed: name})
 	}
 	return content, err
+}
+
+// printRealPath does what readlink -f does, with which scripts find the files beside them.
+func (h *hostFiles) printRealPath(ctx context.Context, operand string) error {
+	output := unknownText
+	isPlain := !isComputed(operand) && !strings.HasPrefix(operand, "-") && !strings.Contains(operand, "..") // .. may follow a link
+	if isPlain {
+		resolved, err := conn.Resolve(ctx, h.Reader, resolvePath(ctx, operand))
+		if errors.Is(err, conn.ErrUnreachable) {
+			return h.noteError(operand, err)
+		}
+		if err == nil {
+			output = resolved + "\n"
+		}
+	}
+	_, _ = io.WriteString(interp.HandlerCtx(ctx).Stdout, output) // it writes to memory and cannot fail
+	return nil
 }
 
 // discardedWrites is a file that discards what is written to it.

@@ -36,7 +36,7 @@ func (t Chain) FindForcing(ctx context.Context, host conn.Reader, forcesIfFailin
 		}
 	}
 	if unsearched := cmp.Or(t.printed, denied); unsearched != "" {
-		return describeDenial(unsearched), nil
+		return describeUnread(unsearched), nil
 	}
 	if !slices.ContainsFunc(texts, func(s source.File) bool { return forcing.MatchString(withoutComments(s)) }) {
 		return "", nil

@@ -53,12 +53,14 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 				t.Dir = HostPaths(shell.Dir)
 			}
 			return errStarted
-		case name == "dirname" && len(argv) == 2 && !strings.Contains(argv[1], cmdline.Unknown):
+		case name == "dirname" && len(argv) == 2 && !isComputed(argv[1]):
 			_, _ = io.WriteString(shell.Stdout, path.Dir(argv[1])+"\n")
 		case (name == "env" || name == "printenv") && len(argv) == 1:
 			_, _ = io.WriteString(shell.Stdout, listVariables(p.Env))
 		case name == "cat" && len(argv) > 1:
 			return h.printFiles(ctx, argv[1:])
+		case name == "realpath" && len(argv) == 2, name == "readlink" && len(argv) == 3 && argv[1] == "-f":
+			return h.printRealPath(ctx, argv[len(argv)-1])
 		default:
 			_, _ = io.WriteString(shell.Stdout, unknownText)
 			if t.failing {
@@ -106,11 +108,11 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	for name, v := range shell.Vars {
 		t.values[name] = HostPaths(v.Str + strings.Join(v.List, " "))
 	}
-	denied, hostErr := h.failures()
+	unread, hostErr := h.failures()
 	if err := errors.Join(hostErr, ctx.Err()); err != nil {
 		return nil, false, err
 	}
-	t.denials.add(denied)
+	t.unreadPaths.add(unread)
 	if run.Err() != nil && !etcd {
 		return nil, false, nil // the script waits for something
 	}
