@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
@@ -44,12 +45,13 @@ func TestRebuildTakesNoSuspectedData(t *testing.T) {
 		"a difference of another member": {func(f *fixture) { f.storeDifference("1") }, true},
 		"a difference in a backup":       {func(f *fixture) { f.storeDifference("3") }, false},
 		"a difference without majority":  {func(f *fixture) { f.Data = &etcd.Comparison{Missing: []string{"2"}} }, false},
-		"an alarm that a comparison refutes": {
+		"an alarm of the whole cluster":  {func(f *fixture) { f.raiseCorrupt("") }, false},
+		"an alarm beside another member's difference": {
 			func(f *fixture) {
 				f.raiseCorrupt("3")
 				f.Data = &etcd.Comparison{Missing: []string{"2"}, Different: []string{"1"}}
 			},
-			true,
+			false,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -73,6 +75,28 @@ func TestRebuildTakesNoSuspectedData(t *testing.T) {
 				t.Errorf("the condition is missing in %q", cost)
 			}
 		})
+	}
+}
+
+// TestChoiceOfSourceKeepsLostHosts: the restore needs all hosts that its command does not name as lost.
+func TestChoiceOfSourceKeepsLostHosts(t *testing.T) {
+	f := withData(5)
+	f.runOnCopy()
+	f.stop(4)
+	f.Hosts[4] = &facts.Host{Name: "e", Why: noAnswer, Unread: facts.TimedOut}
+	f.raiseCorrupt("")
+	f.Data = &etcd.Comparison{Missing: []string{"2", "5"}, Different: []string{"1"}, Damage: map[string]string{"1": "a page is damaged"}}
+	var sources []string
+	for _, finding := range judge(f.Facts).Findings {
+		for _, r := range lists.Filter(finding.Remedies, func(r Remedy) bool { return r.Playbook == "restore-v3" }) {
+			sources = lists.Union(sources, r.Vars[:1])
+			if !r.Manual || !slices.Contains(r.Vars, "lost=e") || !strings.Contains(r.Cost, "is right, and e will never come back") {
+				t.Errorf("got %q (manual: %t): %s", r.Command, r.Manual, r.Cost)
+			}
+		}
+	}
+	if !slices.Equal(sources, []string{"snapshot_on=c", "snapshot_on=d"}) {
+		t.Errorf("got %v, want the members that serve an undamaged database", sources)
 	}
 }
 

@@ -27,7 +27,7 @@ func (j *judge) judgeData() {
 		}
 	}
 	if j.lacksMajority() {
-		j.offerEachSource(j.add(Critical, "data-differs", wholeCluster, NoMajority{}))
+		j.offerEachSource(j.add(Critical, "data-differs", wholeCluster, NoMajority{}), j.restorePresent())
 	}
 	missing := lists.Filter(d.Missing, func(id string) bool {
 		m := j.Cluster.Member(id)
@@ -40,24 +40,9 @@ func (j *judge) judgeData() {
 	}
 }
 
-// isCompared reports whether this check has found a difference, or equal data on all members.
-func (j *judge) isCompared() bool {
-	return j.Data != nil && (!j.Data.Equal || len(j.Data.Missing) == 0)
-}
-
 // lacksMajority reports whether the data differs, and nothing shows which members have the right data.
 func (j *judge) lacksMajority() bool {
 	return j.Data != nil && !j.Data.Equal && len(j.Data.Different) == 0 && len(j.Cluster.Lacking()) == 0
-}
-
-// offerEachSource lets a person choose the member whose data all members get.
-func (j *judge) offerEachSource(f *Finding) {
-	f.require(NeedData)
-	for _, h := range j.Hosts {
-		if m := j.ServingOn(h.Name); m != nil {
-			f.offer(j.restoreFrom(*m)...)
-		}
-	}
 }
 
 // judgeLostWrites is for members that lack writes which another one has. The one with the most data stays,

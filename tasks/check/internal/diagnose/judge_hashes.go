@@ -14,8 +14,9 @@ type DataDiffered struct {
 // judgeStoredDifference offers no replacement, because that needs a new comparison.
 func (j *judge) judgeStoredDifference() {
 	d := j.FindStoredDifference()
+	isCompared := j.Data != nil && (!j.Data.Equal || len(j.Data.Missing) == 0)
 	isReported := len(j.Cluster.Lacking()) > 0
-	if d == nil || j.isCompared() || isReported || !j.HasQuorum() {
+	if d == nil || isCompared || isReported || !j.HasQuorum() {
 		return
 	}
 	left := lists.Filter(d.Members, func(id string) bool { return j.Cluster.Member(id) != nil })

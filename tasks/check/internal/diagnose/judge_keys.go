@@ -44,9 +44,7 @@ func (j *judge) restoreFrom(m world.Member) []Remedy {
 	if host == "" {
 		return nil
 	}
-	r := j.restorePresent("snapshot_on=" + host).only(IfVoterHasRightData)
-	r.Host = host
-	return []Remedy{r}
+	return []Remedy{j.restorePresent().withSnapshotOn(host)}
 }
 
 // mayHaveOwnWrites reports whether a serving voter has other data, and nothing proves that it only lacks writes.

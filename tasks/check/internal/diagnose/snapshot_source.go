@@ -25,18 +25,34 @@ func (j *judge) isUnfitForSnapshot(m world.Member) bool {
 	return j.mayHaveWrongData(m) || j.findCopy(m) != ""
 }
 
-// mayHaveWrongData reports whether a comparison speaks against the member's data. The comparisons of etcd and of a
-// backup are older, so they count only if this check has no result of its own.
+// mayHaveWrongData reports whether a comparison of this check, of a backup or of etcd speaks against the member's data.
+// A later comparison does not clear a member, because its hash may have been missing or equal to no other hash.
 func (j *judge) mayHaveWrongData(m world.Member) bool {
-	switch {
-	case j.lacksMajority():
-		return true
-	case j.isCompared():
-		return j.differs(m)
-	}
 	stored := j.FindStoredDifference()
 	differedInBackup := stored != nil && slices.Contains(stored.Members, m.ID)
-	return differedInBackup || slices.Contains(j.Cluster.AlarmsOf(m.ID), world.Corrupt)
+	hasAlarm := slices.ContainsFunc(j.Cluster.Alarms, func(a world.Alarm) bool {
+		return a.Kind == world.Corrupt && (a.Member == m.ID || a.Member == "") // without a majority, etcd names no member
+	})
+	return j.lacksMajority() || j.differs(m) || differedInBackup || hasAlarm
+}
+
+// offerEachSource lets a person choose the member whose data a restore gives to all members.
+func (j *judge) offerEachSource(f *Finding, restore Remedy) {
+	f.require(NeedData)
+	for _, h := range j.Hosts {
+		m := j.ServingOn(h.Name)
+		isUsable := m != nil && (j.Data == nil || j.Data.Damage[m.ID] == "")
+		if isUsable {
+			f.offer(restore.withSnapshotOn(h.Name))
+		}
+	}
+}
+
+// withSnapshotOn returns the restore from the member on a host, for a person who knows that its data is right.
+func (r Remedy) withSnapshotOn(host string) Remedy {
+	r.Vars = slices.Concat([]string{"snapshot_on=" + host}, r.Vars)
+	r.Host = host
+	return r.only(IfVoterHasRightData).leaveToPerson()
 }
 
 // findCopy returns another host that runs on a copy of the member's data; "" if there is none. The member then exits

@@ -27,12 +27,6 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		if s.Doubt == recovery.Unproven && f.Cure.blamesSettings() { // the failed start does not speak against the data
 			continue
 		}
-		if _, isKnown := j.chooseSnapshotHost(); s.Action == recovery.Rebuild && !isKnown {
-			s.DoubtReason = "each member that serves may have wrong data"
-			j.noteChoice(f, s)
-			j.offerEachSource(f)
-			continue
-		}
 		r := j.remedyFor(s)
 		if r.Playbook == "" {
 			continue
@@ -51,7 +45,12 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		if s.Action.MakesCluster() && len(f.Remedies) == 0 && len(emptied) > 1 {
 			r.Emptied = emptied
 		}
-		f.offer(r)
+		if _, isKnown := j.chooseSnapshotHost(); s.Action == recovery.Rebuild && !isKnown {
+			s.DoubtReason = "each member that serves may have wrong data"
+			j.offerEachSource(f, r)
+		} else {
+			f.offer(r)
+		}
 		j.noteChoice(f, s)
 		if s.Doubt == recovery.Elsewhere {
 			j.noteDoubts(f, s)

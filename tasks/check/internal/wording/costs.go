@@ -137,7 +137,11 @@ func (w Writer) describeCondition(r diagnose.Remedy) (condition, rest string) {
 	case diagnose.IfHostHasRightData:
 		return "Only if " + r.Host + " has the right data", ". " + cost
 	case diagnose.IfVoterHasRightData:
-		return "Only if the data on " + r.Host + " is right", ": all members get that data, and lose the writes that it lacks. " + cost
+		condition := "Only if the data on " + r.Host + " is right"
+		if len(r.Lost) > 0 {
+			condition += ", and " + prose.List(r.Lost) + " will never come back"
+		}
+		return condition, ": all members get that data, and lose the writes that it lacks. " + cost
 	case diagnose.IfOthersHaveRightData:
 		return "Only if the other members have the right data", ": the writes that only this member has are set aside." + typed
 	case diagnose.IfRivalHasWrongData:
