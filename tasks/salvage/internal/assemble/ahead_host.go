@@ -35,7 +35,7 @@ func (j *job) findDatabaseAhead(span *entries.Span) *base {
 
 // takeDatabaseAhead returns such a base as the result.
 func (j *job) takeDatabaseAhead(ctx context.Context, b *base) (*result, error) {
-	unconfirmed, differing := j.compareWithReplay(ctx, b)
+	compared := j.compareWithReplay(ctx, b)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -43,31 +43,30 @@ func (j *job) takeDatabaseAhead(ctx context.Context, b *base) (*result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.unconfirmed, r.differing = unconfirmed, differing
+	r.comparison = compared
 	return r, nil
 }
 
-// compareWithReplay replays the last writes of the WAL that a database has applied. It returns the keys that differ, or
-// another reason why the replay does not confirm the database.
-func (j *job) compareWithReplay(ctx context.Context, b *base) (unconfirmed string, differing doubts) {
+// compareWithReplay replays the last writes of the WAL that a database has applied.
+func (j *job) compareWithReplay(ctx context.Context, b *base) comparison {
 	spans := lists.Filter(j.wal.Spans, func(s *entries.Span) bool { return s.First <= b.index && s.Count(entries.Writes, 0, s.Last()) > 0 })
 	if len(spans) == 0 {
-		return "", nil
+		return comparison{}
 	}
 	witness, err := j.replayLastOf(ctx, spans)
 	if err != nil {
-		return "the replay that should confirm it has failed: " + err.Error(), nil
+		return comparison{unconfirmed: "the replay that should confirm it has failed: " + err.Error()}
 	}
 	if witness == nil {
-		return "no replay of the WAL confirms its rows", nil
+		return comparison{unconfirmed: "no replay of the WAL confirms its rows"}
 	}
 	defer witness.close()
 	j.highestReplayed = max(j.highestReplayed, witness.revision)
-	unconfirmed = witness.explainLaterRows(b)
+	unconfirmed := witness.explainLaterRows(b)
 	if !hasRowsOfLaterSpans(b, witness, spans) {
 		unconfirmed = fmt.Sprintf("it has no row for a request that the WAL has after its hole at index %d", witness.base.span.Last()+1)
 	}
-	return unconfirmed, witness.listDiffering(b)
+	return comparison{differing: witness.listDiffering(b), unconfirmed: unconfirmed, isIndependent: witness.base.kind != FromDatabase}
 }
 
 // replayLastOf returns the replay of the last of these spans that continues a base; nil if none does, or if the

@@ -97,6 +97,8 @@ func TestDatabaseAhead(t *testing.T) {
 		w.must(w.root.UserChangePassword(w.t.Context(), "third", "new"))
 		w.root = w.server.connect(w.t, "root")
 	}
+	putLarge := func(w *writer) { w.putPlain("/large", strings.Repeat("l", 12000)) }
+	compactEarly := func(w *writer) { w.must(w.root.Compact(w.t.Context(), 3, clientv3.WithCompactPhysical())) }
 	const complete, partial = "complete", "partial"
 	for name, c := range map[string]aheadCase{
 		"sound":                     {later: steps{put}, want: complete},
@@ -109,6 +111,10 @@ func TestDatabaseAhead(t *testing.T) {
 		"compacted":                 {later: steps{put, compact}, want: partial},
 		"compacted, with a backup":  {later: steps{put, compact}, hasBackup: true, want: complete},
 		"compacted, an old value":   {later: steps{put, remove, compact, putOldValue}, want: partial},
+
+		"a large value":                        {before: steps{putLarge}, later: steps{put}, hole: "/large", want: complete},
+		"a large value, and a lost compaction": {before: steps{putLarge}, later: steps{put, compactEarly}, hole: "/large", want: partial, doubtful: "/large " + isGarbled},
+		"a large value that a backup confirms": {before: steps{putLarge, put, compactEarly}, later: steps{put}, hole: "/large", hasBackup: true, want: complete},
 
 		"last row lost":                {damage: dropRow(31), later: steps{grant}, want: partial, doubtful: "/last"},
 		"last revision used again":     {damage: dropRow(31), later: steps{put}, want: partial},

@@ -123,8 +123,10 @@ func (j *job) passesAudit(b *base) bool {
 }
 
 // findCompacted returns the highest revision at which any page of the member's database may have been compacted.
-func (j *job) findCompacted() int64 {
-	compacted := j.file.Compacted
+func (j *job) findCompacted() int64 { return max(j.file.Compacted, j.findLoggedCompaction()) }
+
+// findLoggedCompaction returns the highest revision of the database at which the WAL asks for a compaction.
+func (j *job) findLoggedCompaction() (compacted int64) {
 	for _, span := range j.wal.Spans {
 		compacted = max(compacted, findCompaction(span, 0, span.Last(), j.file.Highest))
 	}

@@ -12,7 +12,9 @@ const unsettledWrites = 64
 // Such a doubt changes the verdict and not the base, because any other base has the same rows and is less complete.
 func (j *job) listMovedValues(r *result) doubts {
 	moved := doubts{}
-	if r.base.kind != FromDatabase || !j.endsInCompaction() {
+	hasUncheckedRows := r.base.kind == FromDatabase && !r.isIndependent
+	hasRecentCompaction := j.endsInCompaction() || j.mayHaveLostCompaction(r.base)
+	if !hasUncheckedRows || !hasRecentCompaction {
 		return moved
 	}
 	live := readLiveKeys(r.rows)
@@ -37,4 +39,9 @@ func (j *job) endsInCompaction() bool {
 		}
 	}
 	return hasCompaction && laterWrites <= unsettledWrites
+}
+
+// mayHaveLostCompaction reports whether a database is ahead of the WAL, and has a compaction that the WAL does not have.
+func (j *job) mayHaveLostCompaction(b *base) bool {
+	return b.index > b.span.Last() && j.file.Compacted > j.findLoggedCompaction()
 }

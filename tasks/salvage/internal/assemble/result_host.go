@@ -26,9 +26,16 @@ type result struct {
 
 	compared  int   // surviving rows that the replay has produced too
 	confirmed int64 // the last revision of these rows, or of the base
+	comparison
+}
+
+// comparison is what a replay shows about the rows of the member's database.
+type comparison struct {
 	differing doubts
 	// unconfirmed says why a database that is ahead of the WAL is not proven, apart from differing keys; usually "".
 	unconfirmed string
+	// isIndependent is set if the replay for such a database did not begin with that database, and so has checked the old rows too.
+	isIndependent bool
 }
 
 func (r *result) open(path string) error {
