@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
+          go-version: "1.27.x" # the tools in testdata need a newer patch release than go.mod names
           check-latest: true
           cache: false # a release must not contain what another workflow has compiled
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"

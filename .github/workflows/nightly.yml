@@ -18,7 +18,7 @@ jobs:
           fetch-depth: 0 # the tests of the promises build earlier commits
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
+          go-version: "1.27.x" # the tools in testdata need a newer patch release than go.mod names
           check-latest: true
       - uses: mamba-org/setup-micromamba@v3
       - run: sudo .ci/install
@@ -30,6 +30,6 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26.x" # a release is built with the standard library of the newest patch release
+          go-version: "1.27.x" # a release is built with the standard library of the newest patch release
           check-latest: true
       - run: make vuln

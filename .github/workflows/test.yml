@@ -15,7 +15,7 @@ jobs:
           fetch-depth: 0 # some tests read the playbooks of released commits
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26.x" # the tools in testdata need a newer patch release than go.mod names
+          go-version: "1.27.x" # the tools in testdata need a newer patch release than go.mod names
           check-latest: true
       - run: sudo .ci/install
       - run: make test

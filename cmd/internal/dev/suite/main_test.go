@@ -63,7 +63,7 @@ func newToy(t *testing.T) string {
 	t.Setenv("ETCDPLAY_SEED", "")
 	t.Setenv("TOY", dir)
 	must(t, os.CopyFS(dir, fstest.MapFS{
-		"m/go.mod": {Data: []byte("module toy\ngo 1.26\n")}, "m/toy/toy_test.go": {Data: []byte(toyTests)},
+		"m/go.mod": {Data: []byte("module toy\ngo 1.27\n")}, "m/toy/toy_test.go": {Data: []byte(toyTests)},
 		"m/testdata/tools.sh":   {Data: []byte("#!/bin/sh\n"), Mode: 0o755},
 		"m/other/other_test.go": {Data: []byte("package other")},
 	}))
