@@ -12,12 +12,12 @@ import (
 // A thousand failed backups fit into a new history. Journals of runs that change clusters are never dropped.
 func TestThousandFailuresFit(t *testing.T) {
 	for _, changes := range []bool{false, true} {
-		s := fleetState{Fleet: &fleet.Fleet{Spec: fleet.Spec{Changes: changes}}, Journals: map[string][]byte{}, IsCurrent: true}
+		s := fleetState{Fleet: &fleet.Fleet{Changes: changes}, Journals: map[string][]byte{}, IsCurrent: true}
 		s.Inputs.Clusters = map[string]fleet.Files{}
 		for i := range 1000 {
 			name := fmt.Sprint("pg-", i)
 			note := strings.Repeat(rand.Text()+" the place for backups does not answer. ", 15)
-			s.Fleet.Clusters = append(s.Fleet.Clusters, fleet.Cluster{Name: name, Outcome: fleet.Outcome{State: fleet.Failed, Run: rand.Text(), Note: note}})
+			s.Fleet.Clusters = append(s.Fleet.Clusters, fleet.Cluster{Name: name, State: fleet.Failed, Run: rand.Text(), Note: note})
 			s.Inputs.Clusters[name] = fleet.Files{name + ".hcl": []byte(strings.Repeat(fmt.Sprintf("host %q { address = %q }\n", name, rand.Text()), 10))}
 			s.Journals[name] = make([]byte, 3420)
 			_, _ = rand.Read(s.Journals[name]) // it never fails

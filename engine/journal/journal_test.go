@@ -251,8 +251,7 @@ func TestSwappedAndForeignLines(t *testing.T) {
 		"another run's": {lines[0], lines[1], other[2], lines[3]},
 	} {
 		_, err := Load(bytes.Join(order, nil))
-		var corrupt *CorruptError
-		if !errors.As(err, &corrupt) {
+		if _, ok := errors.AsType[*CorruptError](err); !ok {
 			t.Errorf("%s: got %v, want a CorruptError", name, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 func TestCountLoss(t *testing.T) {
 	at := func(revision int64, change func(*oldData)) oldData {
-		d := oldData{database: database{position: position{revision, 50}, Whole: true}, MemberIDs: []string{"1f", "2f", "3f"}, LogReadable: true}
+		d := oldData{position: position{revision, 50}, Whole: true, MemberIDs: []string{"1f", "2f", "3f"}, LogReadable: true}
 		if change != nil {
 			change(&d)
 		}

@@ -135,9 +135,9 @@ func TestDescribeSource(t *testing.T) {
 }
 
 func TestAssessLoss(t *testing.T) {
-	intact := oldData{database: database{position: position{12, 50}, Whole: true}, LogReadable: true}
-	damaged := oldData{database: database{LastWrite: 50}}
-	written := oldData{database: database{LastWrite: 53}}
+	intact := oldData{position: position{12, 50}, Whole: true, LogReadable: true}
+	damaged := oldData{LastWrite: 50}
+	written := oldData{LastWrite: 53}
 	for name, c := range map[string]struct {
 		data                     oldData
 		salvaged                 string

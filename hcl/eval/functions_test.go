@@ -372,8 +372,7 @@ func agree(v, again cty.Value) bool {
 
 func checkPanic(t *testing.T, name string, args []cty.Value, err error) {
 	t.Helper()
-	var pe function.PanicError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[function.PanicError](err); ok {
 		t.Fatalf("%s(%#v) panicked: %v", name, args, pe)
 	}
 }

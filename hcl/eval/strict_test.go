@@ -122,8 +122,7 @@ func TestStrict(t *testing.T) {
 		got := diag.Value(out, "")
 		if err != nil {
 			got = "error: " + err.Error()
-			var te *TypeError
-			if !errors.As(err, &te) {
+			if _, ok := errors.AsType[*TypeError](err); !ok {
 				t.Errorf("%s: got an error of type %T", test.src, err)
 			}
 		}

@@ -24,5 +24,5 @@ func (r *reader) readGroup(b *hclsyntax.Block) {
 		return
 	}
 	o := r.readBlock(b, place, groupFields())
-	r.groups = append(r.groups, &group{block: o, Group: Group{Name: name, Hosts: o.stringList("hosts"), Range: *diag.Range(headerRangeOf(b))}})
+	r.groups = append(r.groups, &group{block: o, Name: name, Hosts: o.stringList("hosts"), Range: *diag.Range(headerRangeOf(b))})
 }

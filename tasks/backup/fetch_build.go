@@ -76,7 +76,7 @@ func (s fetchSources) fetchMoment(ctx context.Context) (f fetched, err error) {
 
 // buildAgain builds the snapshot of a plan, whose file is gone.
 func (s fetchSources) buildAgain(ctx context.Context, planned fetched) (fetched, error) {
-	end := goal{moment: moment{revision: planned.Built.Revision}, lastPart: planned.Built.LastPart}
+	end := goal{revision: planned.Built.Revision, lastPart: planned.Built.LastPart}
 	way := route{chain: planned.Built.Chain, bases: []segment.Base{planned.asBase()}, goal: end, allowsMismatch: planned.Built.Mismatch != ""}
 	f, err := s.build(ctx, target{routes: []route{way}})
 	if err != nil {

@@ -14,7 +14,7 @@ func stored(day, place string) Backup {
 	}
 	return Backup{
 		Place: place, State: Complete,
-		Record: Record{Name: taken.Format("20060102T150405Z") + "-48c6", Cluster: "prod", Taken: taken.Add(300 * time.Millisecond), Revision: 7, Trial: &Trial{Etcd: "3.6.16"}},
+		Name: taken.Format("20060102T150405Z") + "-48c6", Cluster: "prod", Taken: taken.Add(300 * time.Millisecond), Revision: 7, Trial: &Trial{Etcd: "3.6.16"},
 	}
 }
 

@@ -36,8 +36,8 @@ func (s stock) tooNew() stock {
 func (s stock) part(chain string, number, after, last int64, from, until int) stock {
 	words := strings.Split(chain, "/")
 	s.names = append(slices.Clone(s.names), segment.Name{
-		Chain:     segment.Chain{ClusterID: words[0], ID: words[1], Cause: segment.Cause(words[2])},
-		FirstPart: number, LastPart: number, Span: segment.Span{After: after, Last: last, From: minute(from), Until: minute(until)},
+		ClusterID: words[0], ID: words[1], Cause: segment.Cause(words[2]),
+		FirstPart: number, LastPart: number, After: after, Last: last, From: minute(from), Until: minute(until),
 	})
 	return s
 }

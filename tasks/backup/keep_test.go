@@ -23,7 +23,7 @@ func made(t testing.TB, text string) Backup {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := Backup{State: Complete, Record: Record{Name: text, ClusterID: "c1", Taken: taken, Trial: &Trial{}}}
+	b := Backup{State: Complete, Name: text, ClusterID: "c1", Taken: taken, Trial: &Trial{}}
 	switch word {
 	case "untried":
 		b.Trial = nil
@@ -155,7 +155,7 @@ func TestKeepLaws(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
 	begin := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	random := func(name string) Backup {
-		b := Backup{State: Complete, Record: Record{Name: name, ClusterID: "c1", Taken: begin.Add(time.Duration(r.IntN(60*24)) * time.Hour)}}
+		b := Backup{State: Complete, Name: name, ClusterID: "c1", Taken: begin.Add(time.Duration(r.IntN(60*24)) * time.Hour)}
 		if r.IntN(4) > 0 {
 			b.Trial = &Trial{}
 		}

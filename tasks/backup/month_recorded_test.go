@@ -66,7 +66,7 @@ func (m *recordedMonth) pass(timerSteps int, changesID bool) {
 func (m *recordedMonth) beginChain(clusterID string, cause segment.Cause, revision int64) {
 	after := m.last.Until.Add(time.Duration(1+m.random.IntN(30)) * time.Hour)
 	chain := segment.Chain{ClusterID: clusterID, ID: fmt.Sprintf("%08x", m.random.Uint32()), Cause: cause}
-	m.last = segment.Name{Chain: chain, Span: segment.Span{Last: revision, Until: after}}
+	m.last = segment.Name{Chain: chain, Last: revision, Until: after}
 	m.record(1)
 }
 

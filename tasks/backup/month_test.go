@@ -21,7 +21,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
 )
 
@@ -158,7 +157,7 @@ func (m *month) run(t *testing.T, run string, now time.Time, outcome string, r *
 	if err != nil {
 		return false
 	}
-	b := Backup{Record: Record{Name: run, Taken: now}}
+	b := Backup{Name: run, Taken: now}
 	if outcome != "untried" {
 		b.Trial = &Trial{}
 	}
@@ -177,7 +176,7 @@ func (m *month) run(t *testing.T, run string, now time.Time, outcome string, r *
 func (m *month) save(t *testing.T, now time.Time, tried bool) {
 	t.Helper()
 	sum := sumText(m.content)
-	writeJSON(t, m.snapshot+".json", snaprecord.Record{Format: 1, ClusterID: "c1", TakenAt: now, Contents: dbfile.Contents{Size: sum.Size, SHA256: sum.SHA256}})
+	writeJSON(t, m.snapshot+".json", snaprecord.Record{Format: 1, ClusterID: "c1", TakenAt: now, Size: sum.Size, SHA256: sum.SHA256})
 	trial := snaprecord.Trial{Format: 1, SHA256: sum.SHA256}
 	if !tried {
 		trial.SHA256 = "of another one"

@@ -119,7 +119,7 @@ func (p placeListing) listExpiredBackups(stored Backup) (_ []expired, spared []s
 // imagineBackup returns the backup that a run will store which is planned now. It belongs to the same
 // cluster as the latest one, and is as large.
 func imagineBackup(name string, all []Backup) Backup {
-	b := Backup{State: Complete, Record: Record{Name: name, Trial: &Trial{}}}
+	b := Backup{State: Complete, Name: name, Trial: &Trial{}}
 	if i := slices.IndexFunc(all, func(b Backup) bool { return b.State == Complete }); i >= 0 {
 		b.ClusterID, b.TotalKeys = all[i].ClusterID, all[i].TotalKeys
 	}
@@ -258,7 +258,7 @@ func removeLeftovers(ctx context.Context, w store.Writer, folder, stored string)
 	if err != nil {
 		return err
 	}
-	old := findLeftovers(append(unfinished, all...), all, folder, Backup{Record: Record{Name: stored}})
+	old := findLeftovers(append(unfinished, all...), all, folder, Backup{Name: stored})
 	return errors.Join(lists.Map(old, func(f store.File) error { return w.Remove(ctx, f.Name) })...)
 }
 

@@ -175,7 +175,7 @@ func prune(t testing.TB, c engine.Cluster, stored string) pruneResults {
 
 // tryPrune observes, plans, applies and verifies as a run does.
 func tryPrune(ctx context.Context, c engine.Cluster, host conn.Host, stored string) (pruneResults, error) {
-	h := engine.Hands{Look: engine.Look{Cluster: c, RunID: stored, Say: func(string, ...any) {}}, Host: host}
+	h := engine.Hands{Cluster: c, RunID: stored, Say: func(string, ...any) {}, Host: host}
 	if host != nil {
 		h.Look.Host = host
 	}

@@ -25,7 +25,7 @@ func putDaySegment(t *testing.T, c engine.Cluster, n int) string {
 
 func putSegmentName(t *testing.T, c engine.Cluster, part int64, span segment.Span) string {
 	t.Helper()
-	n := segment.Name{Chain: segment.Chain{ClusterID: "c1", ID: "0123abcd", Cause: segment.Started}, FirstPart: part, LastPart: part, Span: span}
+	n := segment.Name{ClusterID: "c1", ID: "0123abcd", Cause: segment.Started, FirstPart: part, LastPart: part, Span: span}
 	path := filepath.Join(c.Backups[0].Directory, "demo", segmentFile(n))
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		t.Fatal(err)

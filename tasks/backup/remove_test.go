@@ -40,7 +40,7 @@ func TestRemoveChecks(t *testing.T) {
 func tryRemove(t testing.TB, c engine.Cluster, a removeArgs) ([]string, error) {
 	t.Helper()
 	a.Place = c.Backups[0].Name
-	h := engine.Hands{Look: engine.Look{Cluster: c, Say: func(string, ...any) {}}}
+	h := engine.Hands{Cluster: c, Say: func(string, ...any) {}}
 	s, err := observeRemove(t.Context(), h.Look, a)
 	if err != nil {
 		t.Fatal(err)

@@ -19,7 +19,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
 )
 
@@ -54,7 +53,7 @@ func (b *bench) writeRecords(t testing.TB, saved, tried Sum) {
 	t.Helper()
 	writeJSON(t, b.snapshot+".json", snaprecord.Record{
 		Format: 1, ClusterID: "c1", MemberID: "m1", TakenAt: time.Date(2026, 11, 22, 9, 55, 4, 0, time.UTC),
-		Contents: dbfile.Contents{Size: saved.Size, SHA256: saved.SHA256, Revision: 42, TotalKeys: 7, Version: "3.6.0", Kubernetes: true},
+		Size: saved.Size, SHA256: saved.SHA256, Revision: 42, TotalKeys: 7, Version: "3.6.0", Kubernetes: true,
 	})
 	writeJSON(t, b.snapshot+".trial.json", snaprecord.Trial{Format: 1, SHA256: tried.SHA256, Etcd: "3.6.16", HashKV: "abcd"})
 }
@@ -240,7 +239,7 @@ func TestStoreAgain(t *testing.T) {
 			b := newBench(t)
 			writeFile(t, b.place.Directory, nil) // no directory can be made there
 			if _, err := applyStore(t.Context(), engine.Hands{Look: b.look()}, b.args(), storeState{
-				Size: int64(len(b.content)), Record: &snaprecord.Record{Contents: dbfile.Contents{Size: int64(len(b.content)), SHA256: sumText(b.content).SHA256}},
+				Size: int64(len(b.content)), Record: &snaprecord.Record{Size: int64(len(b.content)), SHA256: sumText(b.content).SHA256},
 			}); err == nil {
 				t.Fatal("stored in a file")
 			}

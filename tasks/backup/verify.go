@@ -49,7 +49,7 @@ const filesAtOnce = 8
 // Verify reads all backups and segments of the task's cluster, and judges each place by itself. It needs no private key.
 func Verify(ctx context.Context, l engine.Look) []Verification {
 	return lists.MapParallel(l.Cluster.Backups, func(p engine.BackupPlace) Verification {
-		v := Verification{Contents: Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p}}
+		v := Verification{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p}
 		found, err := newFileChecker(p, filesAtOnce).check(ctx, l, fileScope{hasSegment: func(segment.Name) bool { return true }})
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = engine.Tag(fmt.Errorf("backup destination %q did not answer in time", p.Name), conn.ErrUnreachable)

@@ -128,7 +128,7 @@ func (c *fileChecker) list(ctx context.Context, l engine.Look, backups, segments
 	}
 	for _, b := range all {
 		name := b.Cluster + "/" + b.File
-		found.files = append(found.files, checkedFile{File: store.File{Name: name, Size: b.Object.Size, Changed: changed[name]}, backup: &b})
+		found.files = append(found.files, checkedFile{Name: name, Size: b.Object.Size, Changed: changed[name], backup: &b})
 	}
 	files, err := segments.List(ctx, segmentFolder+"/")
 	for _, f := range files {

@@ -35,7 +35,7 @@ func TestKubeadmOfFlatcar(t *testing.T) {
 	for _, program := range []string{"date", "sed"} { // and not the kubeadm of this machine
 		must(0, os.Symlink(must(exec.LookPath(program)), s.dir+"/bin/"+program))
 	}
-	g := &group{orders: []*order{{wanted: wanted{CertFile: "/pki/etcd/peer.crt"}, old: pki.Chain{s.old.cert}}}}
+	g := &group{orders: []*order{{CertFile: "/pki/etcd/peer.crt", old: pki.Chain{s.old.cert}}}}
 	for version, want := range map[string]string{"v1.20.0": "<nil>", "v1.34.1": "<nil>", "v1.19.16": "only from 1.20 on"} {
 		write(s.dir+"/opt/bin/kubeadm", []byte("#!/bin/sh\necho "+version))
 		must(0, os.Chmod(s.dir+"/opt/bin/kubeadm", 0o755))

@@ -5,7 +5,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
 )
@@ -55,11 +54,11 @@ func TestSecondClusterWithOnlyKeys(t *testing.T) {
 		f := withData(3)
 		f.Cluster.Members = f.Cluster.Members[:1]
 		for _, host := range []string{"b", "c"} {
-			f.Strays = append(f.Strays, facts.Stray{Host: host, Stray: etcd.Stray{ClusterID: "c2", Serves: true}})
+			f.Strays = append(f.Strays, facts.Stray{Host: host, ClusterID: "c2", Serves: true})
 		}
 		f.Rivals = []facts.Instance{
-			{Instance: etcd.Instance{ID: "c1", Members: []memberlist.Member{{Name: "a"}}, Keys: ownKeys, IsUnused: ownKeys == 0}},
-			{Instance: etcd.Instance{ID: "c2", Members: []memberlist.Member{{Name: "b"}, {Name: "c"}}, Keys: 20}},
+			{ID: "c1", Members: []memberlist.Member{{Name: "a"}}, Keys: ownKeys, IsUnused: ownKeys == 0},
+			{ID: "c2", Members: []memberlist.Member{{Name: "b"}, {Name: "c"}}, Keys: 20},
 		}
 		f.wantAdvice(t, c.says, c.not, "")
 	}

@@ -653,7 +653,7 @@ func (f *fixture) leaderless(i int) {
 func (f *fixture) addBackups(place string, age time.Duration, err error) {
 	b := facts.NewDestination(backup.Contents{Place: engine.BackupPlace{Name: place, MaxAge: 26 * time.Hour}, Err: err})
 	if age > 0 {
-		b.Backups = []backup.Backup{{State: backup.Complete, Record: backup.Record{Taken: now.Add(-age), Trial: &backup.Trial{}}}}
+		b.Backups = []backup.Backup{{State: backup.Complete, Taken: now.Add(-age), Trial: &backup.Trial{}}}
 	}
 	f.Backups = append(f.Backups, b)
 }

@@ -118,7 +118,7 @@ func TestWhySlow(t *testing.T) {
 		"neighbour": {
 			change: func(f *fixture) {
 				f.slowDisk("2", 80*ms)
-				f.Pace.Activity["b"].Disk = facts.Disk{Device: "sda", Written: 90 << 20, ByEtcd: 1 << 20, Writers: []facts.Usage{{Program: facts.Program{PID: 9, Name: "tar"}, Amount: 80 << 20}}}
+				f.Pace.Activity["b"].Disk = facts.Disk{Device: "sda", Written: 90 << 20, ByEtcd: 1 << 20, Writers: []facts.Usage{{PID: 9, Name: "tar", Amount: 80 << 20}}}
 			},
 			want: "warning disk-busy b", cause: "tar (PID 9) writes 8.0 MiB/s",
 		},

@@ -128,13 +128,13 @@ func TestJudgeEvidence(t *testing.T) {
 		"a removed member waits for its quorum": {
 			change: func(f *fixture) {
 				f.InventoryHosts[0].Member.PeerURLs = f.Cluster.Members[0].PeerURLs
-				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c0", PeerURLs: f.Cluster.Members[0].PeerURLs}}}
+				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, ClusterID: "c0", PeerURLs: f.Cluster.Members[0].PeerURLs}}
 			},
 			want: "critical stray-etcd d, stop-stray hosts=d", says: "old data of this cluster",
 		},
 		"another cluster without a quorum": {
 			change: func(f *fixture) {
-				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c0"}}}
+				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, ClusterID: "c0"}}
 			},
 			want: "warning stray-etcd d, needs data [d], stop-stray hosts=d by hand",
 		},
@@ -147,7 +147,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"another program listens on a spare, and a member on another": {
 			change: func(f *fixture) {
-				f.Strays = []StrayFacts{{Host: "d"}, {Host: "e", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c1", MemberID: "2", Serves: true}}}
+				f.Strays = []StrayFacts{{Host: "d"}, {Host: "e", UnitRuns: true, ClusterID: "c1", MemberID: "2", Serves: true}}
 			},
 		},
 		"the followers are apart": {

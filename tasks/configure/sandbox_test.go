@@ -153,7 +153,7 @@ func write(t *testing.T, host conn.Host, file, text string) {
 	}
 	sum := sha256.Sum256([]byte(text))
 	err := host.WriteFile(t.Context(), file, conn.File{
-		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Attr: conn.Attr{Mode: 0o644},
+		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Mode: 0o644,
 	})
 	if err != nil {
 		t.Fatal(err)

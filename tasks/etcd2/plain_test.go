@@ -80,9 +80,8 @@ func TestChecks(t *testing.T) {
 		{"no URL", checkAdd(addArgs{Name: "a"}), "peer_urls"},
 		{"API 3", Reach{API: &three}.check(), "api"},
 	} {
-		var wrong *engine.ArgError
 		got := ""
-		if errors.As(c.err, &wrong) {
+		if wrong, ok := errors.AsType[*engine.ArgError](c.err); ok {
 			got = wrong.Arg
 		}
 		if got != c.arg || c.arg == "" && c.err != nil {

@@ -49,14 +49,14 @@ func (h deniedHost) ReadDir(ctx context.Context, dir string) ([]conn.Info, error
 
 // readWithSecret reads a unit that sets a data directory. The unit's start script begins with the given commands.
 func readWithSecret(t *testing.T, begin string, err error) (etcdunit.Start, error) {
-	h := deniedHost{err: err, host: host{files: files{
+	h := deniedHost{err: err, files: files{
 		unit:            "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\n",
 		wrapper:         "#!/bin/bash\n" + begin + "\nexec /usr/bin/etcd \"$@\"\n",
 		"//":            "", // the root directory
 		"/etc/":         "",
 		secretDir + "/": "",
 		"/etc/dir":      "/srv/etcd\n",
-	}}}
+	}}
 	u := conn.Unit{
 		LoadState: "loaded", FragmentPath: unit, ExecStart: [][]string{{wrapper}},
 		Environment: []string{"ETCD_DATA_DIR=/var/lib/etcd"},

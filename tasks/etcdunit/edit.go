@@ -109,7 +109,7 @@ func (c *Configuration) read(ctx context.Context, more map[string]string) (readi
 	maps.Copy(edits, more)
 	if c.quadlet != nil {
 		if why, err := c.regenerate(ctx, edits); why != "" || err != nil {
-			return reading{Start: Start{whyUnread: why}, files: []string{c.quadlet.containerFile}}, err
+			return reading{whyUnread: why, files: []string{c.quadlet.containerFile}}, err
 		}
 	}
 	if !c.parsed && slices.ContainsFunc(c.units, func(p string) bool { _, edited := edits[p]; return edited }) {

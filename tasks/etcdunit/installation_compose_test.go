@@ -11,7 +11,7 @@ import (
 func TestChooseService(t *testing.T) {
 	of := func(service string, pid int, env map[string]string, command ...string) container.Container {
 		const label = "com.docker.compose."
-		return container.Container{PID: pid, Spec: container.Spec{Command: command, Env: env}, Labels: map[string]string{
+		return container.Container{PID: pid, Command: command, Env: env, Labels: map[string]string{
 			label + "service": service, label + "project": "app", label + "project.working_dir": "/app", label + "project.config_files": "compose.yaml",
 		}}
 	}

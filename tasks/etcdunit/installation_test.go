@@ -315,7 +315,7 @@ func TestFindInstallationOfTwoInstances(t *testing.T) {
 	const wants = "/etc/systemd/system/multi-user.target.wants/"
 	instance := service("etcd@.service", "/usr/bin/etcd", "--initial-advertise-peer-urls=http://10.0.0.1:2380")
 	m := machine{
-		host:  host{files: files{wants + "etcd@a.service": "", wants + "etcd@b.service": ""}},
+		files: files{wants + "etcd@a.service": "", wants + "etcd@b.service": ""},
 		units: map[string]conn.Unit{"etcd@a.service": instance, "etcd@b.service": instance},
 	}
 	if got, err := etcdunit.FindInstallation(t.Context(), conn.Remember(m), ""); err == nil || !strings.Contains(err.Error(), "both etcd@a.service and etcd@b.service") {

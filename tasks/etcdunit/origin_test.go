@@ -3,7 +3,6 @@ package etcdunit
 import (
 	"testing"
 
-	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/script"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
@@ -12,7 +11,7 @@ import (
 func TestOrigin(t *testing.T) {
 	plain := Start{chain: script.Chain{Steps: []cmdline.Process{{Argv: []string{"/usr/bin/etcd"}}}}}
 	for _, value := range []string{"peer.pem:/etc/pki/a.pem", "tls:/etc/pki/all"} {
-		plain.unit.Settings = append(plain.unit.Settings, unitfiles.Directive{Setting: unittext.Setting{Section: "Service", Name: "LoadCredential", Value: value}})
+		plain.unit.Settings = append(plain.unit.Settings, unitfiles.Directive{Section: "Service", Name: "LoadCredential", Value: value})
 	}
 	contained := Start{chain: script.Chain{Steps: []cmdline.Process{{Argv: []string{"docker", "run", "-v", "/etc/pki:/pki:ro", "-v", "/etc/a.pem:/tls/a.pem", "etcd"}}}}}
 	for _, c := range []struct {

@@ -90,9 +90,8 @@ func TestWriteGuardsMembers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var refused *world.Refusal
 		got := ""
-		if errors.As(file.Write().Guard("localhost", args, s, running).Err(), &refused) {
+		if refused, ok := errors.AsType[*world.Refusal](file.Write().Guard("localhost", args, s, running).Err()); ok {
 			got = refused.Failed[0].ID
 		}
 		if got != c.want {

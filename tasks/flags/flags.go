@@ -88,7 +88,7 @@ func FindRejected(ctx context.Context, host conn.Reader, start etcdunit.Start) (
 	if err != nil {
 		return nil, err
 	}
-	st := flagsState{flagsResults: flagsResults{Version: version, Flags: flagNames(start.Args)}}
+	st := flagsState{Version: version, Flags: flagNames(start.Args)}
 	release, known := etcdflags.Release(version)
 	return st.findProblems(release, known, start), nil
 }

@@ -298,7 +298,7 @@ func (t *Tool) Install(ctx context.Context, h conn.Host, progress func(done, tot
 		}
 	}
 	err = h.WriteFile(ctx, t.path, conn.File{
-		Content: f, Size: info.Size(), SHA256: t.send.sum, Attr: conn.Attr{Mode: 0o711}, // a verb may start it again: see owner.Workplace
+		Content: f, Size: info.Size(), SHA256: t.send.sum, Mode: 0o711, // a verb may start it again: see owner.Workplace
 		Progress: func(n int64) { progress(n, info.Size()) },
 	})
 	if err != nil {

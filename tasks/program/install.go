@@ -139,7 +139,7 @@ func sendProgram(ctx context.Context, h engine.Hands, file string, i item) error
 	}
 	h.Say("sending %s", i.Name)
 	return h.Host.WriteFile(ctx, i.File, conn.File{
-		Content: f, Size: i.Size, SHA256: i.SHA256, Attr: conn.Attr{Mode: 0o755},
+		Content: f, Size: i.Size, SHA256: i.SHA256, Mode: 0o755,
 		Progress: func(written int64) { h.Progress(written, i.Size) },
 	})
 }

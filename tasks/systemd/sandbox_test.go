@@ -83,7 +83,7 @@ func (b *bench) write(t *testing.T, path, text string) {
 	}
 	sum := sha256.Sum256([]byte(text))
 	err := b.spare.WriteFile(t.Context(), path, conn.File{
-		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Attr: conn.Attr{Mode: 0o644},
+		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Mode: 0o644,
 	})
 	if err != nil {
 		t.Fatal(err)

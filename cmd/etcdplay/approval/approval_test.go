@@ -56,8 +56,7 @@ func (f folder) try(input string, args ...string) (string, error) {
 	cmd := exec.Command("ssh-keygen", args...)
 	cmd.Dir, cmd.Stdin = f.dir, strings.NewReader(input)
 	out, err := cmd.Output()
-	var ended *exec.ExitError
-	if errors.As(err, &ended) {
+	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = errors.New(string(ended.Stderr))
 	}
 	return string(out), err

@@ -105,7 +105,7 @@ func TestOrder(t *testing.T) {
 	for seed := range uint64(500) {
 		dice := rand.New(rand.NewPCG(seed, 0))
 		clusters, _ := CutWaves(numberNames(3+dice.IntN(20)), 1+dice.IntN(2), fmt.Sprint(1+dice.IntN(6)))
-		f := &Fleet{Spec: Spec{Parallel: 1 + dice.IntN(4), Pause: true}, Clusters: clusters}
+		f := &Fleet{Parallel: 1 + dice.IntN(4), Pause: true, Clusters: clusters}
 		var running []string
 		done, hasFailed, pauses := map[string]bool{}, false, 0
 		for f.State() != OK {
@@ -140,7 +140,7 @@ func TestOrder(t *testing.T) {
 func TestResumeOnce(t *testing.T) {
 	state := t.TempDir()
 	clusters, _ := CutWaves(numberNames(2), 1, "1")
-	l, err := Create(state, &Fleet{Spec: Spec{ID: "f", Parallel: 1}, Clusters: clusters})
+	l, err := Create(state, &Fleet{ID: "f", Parallel: 1, Clusters: clusters})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 func TestGate(t *testing.T) {
 	clusters, _ := CutWaves(numberNames(3), 1, "1")
-	f, ended := &Fleet{Spec: Spec{Parallel: 1, Recheck: true, Between: time.Hour}, Clusters: clusters}, time.Unix(1e9, 0)
+	f, ended := &Fleet{Parallel: 1, Recheck: true, Between: time.Hour, Clusters: clusters}, time.Unix(1e9, 0)
 	finish := func(name string) {
 		t.Helper()
 		if next := f.Next(); next == nil || next.Name != name {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -133,9 +134,9 @@ func (l *Link) FinishRecheck(unwell map[string]string) {
 
 // DescribeProgress returns which task a run is at, from payloads of its journal; "" if they name no task.
 func DescribeProgress(payloads ...json.RawMessage) string {
-	for i := len(payloads) - 1; i >= 0; i-- {
+	for _, payload := range slices.Backward(payloads) {
 		var line struct{ T, Task, Host string }
-		switch err := json.Unmarshal(payloads[i], &line); {
+		switch err := json.Unmarshal(payload, &line); {
 		case err != nil:
 		case line.T == "intent":
 			return line.Task + prose.OnHost(line.Host)

@@ -37,7 +37,7 @@ func CutWaves(names []string, canary int, sizes string) ([]Cluster, error) {
 			wave, room = wave+1, counts[min(wave, len(counts)-1)]
 		}
 		room--
-		clusters[i] = Cluster{Name: name, Wave: wave, Outcome: Outcome{State: Waiting}}
+		clusters[i] = Cluster{Name: name, Wave: wave, State: Waiting}
 	}
 	return clusters, nil
 }

@@ -116,7 +116,7 @@ func open(c Config, req Request, run string, abort bool) (_ *Operation, err erro
 		}
 	}
 	inner := operation.Request{
-		Playbook: req.Playbook, Target: site.Target{Inventory: req.Inventory, Cluster: req.Cluster, Vars: slices.Clone(req.Vars), VarsFiles: slices.Clone(req.VarsFiles)},
+		Playbook: req.Playbook, Inventory: req.Inventory, Cluster: req.Cluster, Vars: slices.Clone(req.Vars), VarsFiles: slices.Clone(req.VarsFiles),
 		Abort: abort, Yes: req.Yes, Confirm: req.Confirm, Dry: req.DryRun, SavesPlan: true, AcceptDrift: req.AcceptDrift, AcceptChanges: req.AcceptChanges,
 	}
 	if err = s.AddTypes(c.Types); err == nil && run != "" {

@@ -84,7 +84,7 @@ func (y *year) run(playbook string, vars ...string) error {
 
 // recordFleet leaves what a fleet run of backups leaves.
 func (y *year) recordFleet(id string) {
-	f, err := fleet.Create(y.config.StateDir, &fleet.Fleet{Spec: fleet.Spec{ID: id}, Clusters: []fleet.Cluster{{Name: "example", Outcome: fleet.Outcome{State: fleet.OK}}}})
+	f, err := fleet.Create(y.config.StateDir, &fleet.Fleet{ID: id, Clusters: []fleet.Cluster{{Name: "example", State: fleet.OK}}})
 	must(y.T, err)
 	f.Close()
 	write(y.T, filepath.Join(fleet.Folder(y.config.StateDir, id), "example.log"), "Done.")

@@ -248,7 +248,7 @@ func (f *fold) stop() Stop {
 	ph := f.phases[f.phase]
 	left := ph.State == "rescuing" || ph.State == "failed"
 	if left && ph.Task != "" && !isOpen(ph.Task) {
-		f.fail(Fault{Step: Step{Task: ph.Task}, Message: ph.Message})
+		f.fail(Fault{Task: ph.Task, Message: ph.Message})
 	}
 	if s := f.lastStop; s != nil && s.Task != "" && !isOpen(s.Task) {
 		f.fail(Fault{Step: Step{s.Task, s.Host}, Message: s.Message})

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 var start = time.Date(2026, 12, 24, 2, 0, 0, 0, time.UTC)
@@ -36,7 +35,7 @@ func TestLongestGap(t *testing.T) {
 
 func TestExposedBetween(t *testing.T) {
 	budget := func(s float64, healthy int) runs.BudgetAt {
-		return runs.BudgetAt{At: at(s), Budget: world.Budget{Known: true, Voters: 3, Quorum: 2, Healthy: healthy}}
+		return runs.BudgetAt{At: at(s), Known: true, Voters: 3, Quorum: 2, Healthy: healthy}
 	}
 	budgets := []runs.BudgetAt{budget(0, 3), budget(2, 2), {At: at(3)}, budget(5, 3), budget(8, 1)}
 	for _, c := range []struct{ from, to, want float64 }{

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,8 +53,7 @@ func (p Paint) Ranges(places []backup.Contents, now time.Time) string {
 	var notes []string
 	var problems []int // indexes of rows
 	for _, place := range places {
-		for i := len(place.Ranges) - 1; i >= 0; i-- {
-			r := place.Ranges[i]
+		for i, r := range slices.Backward(place.Ranges) {
 			state, isProblem := rangeState(place.Ranges, i, now)
 			if isProblem {
 				problems = append(problems, len(rows))

@@ -66,7 +66,7 @@ type preparing struct {
 // Prepare returns the inventory for the host and the files that it names. dir is their folder
 // there. A diagnostic says what the host could not have, such as a variable of this environment.
 func Prepare(c inventory.Copy, t Target, dir string) (Files, engine.Diagnostics) {
-	p := &preparing{Target: t, dir: dir, Files: Files{Texts: map[string]string{}, Copies: map[string]string{}, Secrets: map[string]string{}, Hidden: map[string]string{}}}
+	p := &preparing{Target: t, dir: dir, Texts: map[string]string{}, Copies: map[string]string{}, Secrets: map[string]string{}, Hidden: map[string]string{}}
 	p.client(&c.Cluster)
 	p.places(&c.Cluster)
 	for i := range c.Hosts {

@@ -117,7 +117,7 @@ func write(t *testing.T, h conn.Host, path, text string) {
 	sum := sha256.Sum256([]byte(text))
 	err := h.WriteFile(t.Context(), path, conn.File{
 		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]),
-		Attr: conn.Attr{Mode: 0o644},
+		Mode: 0o644,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -332,7 +332,7 @@ func (f *fan) host(b *testing.B, i int) (func(), error) {
 	}
 	sum := sha256.Sum256([]byte(text))
 	return end, h.WriteFile(b.Context(), f.path(i, "play"), conn.File{
-		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Attr: conn.Attr{Mode: 0o644},
+		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Mode: 0o644,
 	})
 }
 

@@ -242,7 +242,7 @@ func (n *native) handshake(ctx context.Context, c *monitoredConn, h hop) (*ssh.C
 	var keyErr error
 	keyAccepted := false
 	cc, channels, requests, err := ssh.NewClientConn(c, h.addr(), &ssh.ClientConfig{
-		Config:            ssh.Config{MACs: []string{"hmac-sha2-256-etm@openssh.com", "hmac-sha2-512-etm@openssh.com", "hmac-sha2-256", "hmac-sha2-512"}},
+		MACs:              []string{"hmac-sha2-256-etm@openssh.com", "hmac-sha2-512-etm@openssh.com", "hmac-sha2-256", "hmac-sha2-512"},
 		User:              h.user,
 		Auth:              []ssh.AuthMethod{ssh.PublicKeys(keys.signers...)},
 		HostKeyAlgorithms: algorithms,

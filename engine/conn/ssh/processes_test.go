@@ -77,7 +77,7 @@ func TestProcesses(t *testing.T) {
 	at := func(name string) string { return filepath.Join(dir, name) }
 	put := func(name string) error {
 		return h.WriteFile(t.Context(), at(name), conn.File{
-			Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Attr: conn.Attr{Mode: 0o644},
+			Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Mode: 0o644,
 		})
 	}
 	settled := func() int { // what is done behind an answer is counted with what it is for

@@ -35,7 +35,7 @@ func TestTrips(t *testing.T) {
 	}
 	put := func(name string) {
 		must(h.WriteFile(t.Context(), at(name), conn.File{
-			Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Attr: conn.Attr{Mode: 0o644},
+			Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Mode: 0o644,
 		}))
 	}
 	put("a")

@@ -142,7 +142,7 @@ func (d *directory) write(ctx context.Context, name string, c Content) error {
 	if err != nil {
 		return err
 	}
-	file := conn.File{Content: io.NewSectionReader(c.From, 0, c.Size), Size: c.Size, SHA256: c.SHA256, Attr: conn.Attr{Mode: 0o600}, Progress: c.Progress}
+	file := conn.File{Content: io.NewSectionReader(c.From, 0, c.Size), Size: c.Size, SHA256: c.SHA256, Mode: 0o600, Progress: c.Progress}
 	if _, err := d.host.Stat(ctx, to); err == nil {
 		return d.host.WriteFile(ctx, to, file) // replaces it in one step
 	} else if !errors.Is(err, fs.ErrNotExist) {

@@ -68,9 +68,8 @@ func TestArguments(t *testing.T) {
 		{"a name as an ID", idError("demo-etcd-1"), "id"},
 		{"zero", idError("0"), "id"},
 	} {
-		var wrong *engine.ArgError
 		got := ""
-		if errors.As(tc.err, &wrong) {
+		if wrong, ok := errors.AsType[*engine.ArgError](tc.err); ok {
 			got = wrong.Arg
 		}
 		if got != tc.arg || tc.arg == "" && tc.err != nil {

@@ -54,7 +54,7 @@ type fleetDocument struct {
 
 // NewFleetPlan returns the plan of a fleet run that has not begun. read returns the saved plan of a cluster.
 func NewFleetPlan(f *fleet.Fleet, strictest string, read func(cluster string) (*planfile.File, error)) (p *FleetPlan, err error) {
-	p = &FleetPlan{Manifest: Manifest{Fleet: f, Plans: map[string]string{}, Strictest: strictest}, plans: map[string]json.RawMessage{}}
+	p = &FleetPlan{Fleet: f, Plans: map[string]string{}, Strictest: strictest, plans: map[string]json.RawMessage{}}
 	for _, c := range f.Clusters {
 		plan, err := read(c.Name)
 		if err != nil {

@@ -16,7 +16,7 @@ func TestFleetPlanHoldsItsPlans(t *testing.T) {
 		plan := fmt.Sprintf(`{"cluster":{"name":%q},"notes":[%q]}`, cluster, note)
 		return fmt.Sprintf(`{"etcdplay_plan":1,"hash":"sha256:%x","plan":%s}`, sha256.Sum256([]byte(plan)), plan)
 	}
-	f := &fleet.Fleet{Spec: fleet.Spec{ID: "20270101T000000Z-0001", Parallel: 1}, Clusters: []fleet.Cluster{{Name: "a"}, {Name: "b"}}}
+	f := &fleet.Fleet{ID: "20270101T000000Z-0001", Parallel: 1, Clusters: []fleet.Cluster{{Name: "a"}, {Name: "b"}}}
 	p, err := NewFleetPlan(f, "a", func(cluster string) (*planfile.File, error) { return planfile.Read([]byte(document(cluster, "<&>"))) })
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestFleetPlanHoldsItsPlans(t *testing.T) {
 		}
 		_, ofReader := parseFleetPlan(text)
 		saved := &fleet.Saved{Manifest: string(p.written), Plans: map[string]fleet.SavedPlan{"b": {Document: given}}}
-		op := &Operation{Request: Request{Job: &Job{Link: &fleet.Link{Job: fleet.Job{Spec: f.Spec, Cluster: "b", Saved: saved}}}}}
+		op := &Operation{Job: &Job{Link: &fleet.Link{Spec: f.Spec, Cluster: "b", Saved: saved}}}
 		for _, err := range []error{ofReader, op.openPlanOfJob()} {
 			if (err == nil) != isRight || err != nil && !strings.Contains(err.Error(), "replaced by another") {
 				t.Errorf("%s: got %v", given, err)

@@ -41,7 +41,7 @@ func jobOf(t *testing.T, dir, text, vars string) etcdunit.Job {
 		}
 	}
 	s := site.New([]string{"XDG_STATE_HOME=" + dir}, noView{})
-	b, err := Bind(s, Source{Playbook: playbook, Target: site.Target{Inventory: inventory, Vars: strings.Fields(vars)}})
+	b, err := Bind(s, Source{Playbook: playbook, Inventory: inventory, Vars: strings.Fields(vars)})
 	if err != nil {
 		t.Fatalf("%s %s: %v", strings.SplitN(text, "\n", 2)[0], vars, err)
 	}

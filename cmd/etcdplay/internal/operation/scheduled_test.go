@@ -25,7 +25,7 @@ backup "here" { directory = "backups" }
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b, err := Bind(s, Source{Playbook: "backup", Target: site.Target{Inventory: file}})
+	b, err := Bind(s, Source{Playbook: "backup", Inventory: file})
 	if err != nil {
 		t.Fatal(err)
 	}

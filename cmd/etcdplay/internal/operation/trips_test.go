@@ -226,7 +226,7 @@ func countInBubble(t *testing.T, l *farLine, test counted) {
 func bindFar(t *testing.T, box *sandbox.Sandbox, playbook string, vars ...string) (*Binding, *farLine) {
 	s := site.New(os.Environ(), noView{})
 	s.State = t.TempDir()
-	b, err := Bind(s, Source{Playbook: playbook, Target: site.Target{Inventory: box.Inventory(), Vars: vars}})
+	b, err := Bind(s, Source{Playbook: playbook, Inventory: box.Inventory(), Vars: vars})
 	if err != nil {
 		t.Fatal(err)
 	}

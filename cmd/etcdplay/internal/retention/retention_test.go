@@ -242,8 +242,8 @@ func (b *bench) recordFleet(day int, changes bool, demo fleet.State) {
 	b.Helper()
 	dir := fleet.Folder(b.state, b.id(day))
 	if demo != "" {
-		f, err := fleet.Create(b.state, &fleet.Fleet{Spec: fleet.Spec{ID: b.id(day), Changes: changes}, Clusters: []fleet.Cluster{
-			{Name: "other", Outcome: fleet.Outcome{State: fleet.OK}}, {Name: "demo", Outcome: fleet.Outcome{State: demo}},
+		f, err := fleet.Create(b.state, &fleet.Fleet{ID: b.id(day), Changes: changes, Clusters: []fleet.Cluster{
+			{Name: "other", State: fleet.OK}, {Name: "demo", State: demo},
 		}})
 		b.must(err)
 		f.Close()

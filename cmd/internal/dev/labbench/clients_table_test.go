@@ -14,19 +14,19 @@ func rowsOf(all ...noticed) (rows []job) {
 }
 
 func TestMisses(t *testing.T) {
-	baselines := rowsOf(noticed{Job: baselineJob, Cache: cached, harm: harm{Stall: 1}}, noticed{Job: baselineJob, Cache: evicted, harm: harm{Stall: 5}})
+	baselines := rowsOf(noticed{Job: baselineJob, Cache: cached, Stall: 1}, noticed{Job: baselineJob, Cache: evicted, Stall: 5})
 	for _, c := range []struct {
 		row       noticed
 		baselines []job
 		want      string
 	}{
-		{noticed{Job: "backup", Cache: cached, Silence: 10, harm: harm{Stall: 3, ShortLeases: 3, FailedWrites: 9}}, baselines, ""},
-		{noticed{Job: "backup", Cache: cached, harm: harm{Stall: 3.1}}, baselines, "a stall of 3.1 s, against 1.0 s with etcdctl"},
-		{noticed{Job: "backup", Cache: evicted, harm: harm{Stall: 7}}, baselines, ""},
-		{noticed{Job: "backup", Cache: evicted, harm: harm{Stall: 2}}, nil, ""},
-		{noticed{Job: "backup", Cache: evicted, harm: harm{Stall: 7}}, nil, "a stall of 7.0 s, and no figure of etcdctl to compare it with"},
-		{noticed{Job: "defrag-offline", Silence: 10.1, harm: harm{LongLeases: 1}}, nil, "leases of 10 s lost: 1; silent for 10.1 s"},
-		{noticed{Job: "defrag", Cache: cached, Silence: 60, harm: harm{Stall: 60, LongLeases: 3}}, baselines, ""},
+		{noticed{Job: "backup", Cache: cached, Silence: 10, Stall: 3, ShortLeases: 3, FailedWrites: 9}, baselines, ""},
+		{noticed{Job: "backup", Cache: cached, Stall: 3.1}, baselines, "a stall of 3.1 s, against 1.0 s with etcdctl"},
+		{noticed{Job: "backup", Cache: evicted, Stall: 7}, baselines, ""},
+		{noticed{Job: "backup", Cache: evicted, Stall: 2}, nil, ""},
+		{noticed{Job: "backup", Cache: evicted, Stall: 7}, nil, "a stall of 7.0 s, and no figure of etcdctl to compare it with"},
+		{noticed{Job: "defrag-offline", Silence: 10.1, LongLeases: 1}, nil, "leases of 10 s lost: 1; silent for 10.1 s"},
+		{noticed{Job: "defrag", Cache: cached, Silence: 60, Stall: 60, LongLeases: 3}, baselines, ""},
 		{noticed{Job: "defrag", LostWrites: 1, UnseenWrites: 2}, nil, "acknowledged writes lost: 1; writes that the watch missed: 2"},
 		{noticed{Job: "leader-backup", Failure: "no"}, nil, "it failed: no"},
 	} {

@@ -17,7 +17,7 @@ const (
 // measureLost compares a machine that refuses connections to etcd with one that drops all packets.
 func (c *cluster) measureLost(ctx context.Context, s setup) ([]job, error) {
 	refusing := turns{
-		job:    job{Title: "refuses connections", Line: near},
+		Title: "refuses connections", Line: near,
 		Args:   s.args("run", "replace-member", "--yes", "--var", "failed="+hostName(failed), "--var", "replacement="+hostName(spare)),
 		Rounds: s.rounds(5),
 		Before: c.formAndWreck,

@@ -40,7 +40,7 @@ func (c *cluster) replaceByTurns(ctx context.Context, s setup, l line, rounds, s
 		return nil, err
 	}
 	return c.runAll(ctx, s, turns{
-		job:    job{Title: "replace a failed member", Line: l, Script: "replace.sh"},
+		Title: "replace a failed member", Line: l, Script: "replace.sh",
 		Args:   s.args("run", "replace-member", "--yes", "--var", "failed="+hostName(failed)),
 		Rounds: rounds, ScriptRounds: scriptRounds, Before: c.wreck,
 		Watch: func(ctx context.Context, r *round) { c.watchSuccessor(ctx, r, failed) },

@@ -147,7 +147,7 @@ func (c *cluster) measureSave(ctx context.Context, s setup) ([]job, error) {
 	}
 	dir := filepath.Join(s.Lab, "saved")
 	t := turns{
-		job:  job{Title: "save " + s.describeSnapshot() + " to the operator's machine", Script: "save.sh"},
+		Title: "save " + s.describeSnapshot() + " to the operator's machine", Script: "save.sh",
 		Args: s.args("run", "snapshot-v3", "--yes", "--var", "to_controller=true", "--var", "backup_dir="+dir), ScriptArgs: []string{dir + "/snapshot.db"},
 		Before: func(ctx context.Context) error {
 			return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700), c.calm(ctx))

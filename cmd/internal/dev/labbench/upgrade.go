@@ -34,7 +34,7 @@ func (c *cluster) measureUpgrade(ctx context.Context, s setup) ([]job, error) {
 		return nil, err
 	}
 	t := turns{
-		job:  job{Title: "upgrade from " + from + " to " + version, Script: "upgrade.sh"},
+		Title: "upgrade from " + from + " to " + version, Script: "upgrade.sh",
 		Args: []string{"run", "upgrade", "--yes", "--var", "to=" + version, "--var", "source=" + program, "-i", filepath.Join(s.Lab, "upgrade.hcl")}, ScriptArgs: []string{program, version},
 		Before: c.formOld, After: func(ctx context.Context, _ *round) error { return c.allRun(ctx, version) },
 	}

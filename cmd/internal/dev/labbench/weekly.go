@@ -14,7 +14,7 @@ func (c *cluster) measureWeekly(ctx context.Context, s setup) ([]job, error) {
 	}
 	var began map[int]string
 	restart := turns{
-		job: job{Title: "rolling restart", Script: "restart.sh"}, Args: s.args("run", "rolling-restart", "--yes"),
+		Title: "rolling restart", Script: "restart.sh", Args: s.args("run", "rolling-restart", "--yes"),
 		Before: func(ctx context.Context) (err error) {
 			began, err = c.invocations()
 			return errors.Join(err, c.calm(ctx))
@@ -29,7 +29,7 @@ func (c *cluster) measureWeekly(ctx context.Context, s setup) ([]job, error) {
 			return err
 		},
 	}
-	check := turns{job: job{Title: "check", Script: "check.sh"}, Args: s.args("check"), Before: c.calm}
+	check := turns{Title: "check", Script: "check.sh", Args: s.args("check"), Before: c.calm}
 	rounds := s.rounds(3)
 	return c.runAll(ctx, s, restart.over(near, rounds), restart.over(far, rounds), check.over(near, rounds), check.over(far, rounds))
 }

@@ -9,7 +9,7 @@ import (
 func findParts(t *testing.T, cases []testCase) map[string]uint64 {
 	t.Helper()
 	choose := func(p part) []testCase {
-		s := &suite{selection: selection{subjects: listFixedSubjects()}, part: p}
+		s := &suite{subjects: listFixedSubjects(), part: p}
 		chosen, err := s.chooseCases(cases, nil)
 		must(t, err)
 		return chosen

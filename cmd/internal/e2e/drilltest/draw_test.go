@@ -228,7 +228,7 @@ func TestDraw(t *testing.T) {
 			d.jobs[0].name = "backup"
 		}
 		d.faults[0] = hit{}
-		d.faults[0] = d.candidates(0, []kind{{Fault: drill.Fault{Kind: "a"}}})[0]
+		d.faults[0] = d.candidates(0, []kind{{Kind: "a"}})[0]
 		d.seed++ // nothing may be left to it
 		if got, err := parseDraw(d.String()); err != nil || fmt.Sprintf("%#v", got) != fmt.Sprintf("%#v", d) {
 			t.Errorf("got %v, %v, want %v", got, err, d)

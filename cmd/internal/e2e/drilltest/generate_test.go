@@ -365,8 +365,8 @@ func TestGenerate(t *testing.T) {
 	find := func(host string) surveyed {
 		text := "Environment=\"ETCD_DATA_DIR=/d\"\nETCD_NAME=\"m" + host + "\"\nExecStart=/etcd \\\n  --listen-peer-urls=\"http://127.9.9." + host + ":2380\"\n"
 		return surveyed{
-			layout: layout{unit: "etcd.service", dataDir: "/d", programs: []string{"/etcd"}, configs: []string{"/unit"}},
-			texts:  map[string]string{"/unit": text}, settings: listSettings("/unit", text), data: []entry{{"/d", "700", "1"}}, flags: []string{"discovery-srv"},
+			unit: "etcd.service", dataDir: "/d", programs: []string{"/etcd"}, configs: []string{"/unit"},
+			texts: map[string]string{"/unit": text}, settings: listSettings("/unit", text), data: []entry{{"/d", "700", "1"}}, flags: []string{"discovery-srv"},
 		}
 	}
 	all := find("1").generate(find("2"))

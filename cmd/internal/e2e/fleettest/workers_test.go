@@ -260,7 +260,7 @@ func TestFailureStays(t *testing.T) {
 	s := newSimulation(t, nil, 1)
 	s.mark("c1.bad")
 	runner := &fleet.Runner{
-		Machine: fleet.Machine{Program: programtest.Program(t), StateDir: filepath.Join(s.out, "etcdplay")}, Env: append(s.env, "XDG_STATE_HOME="+s.out),
+		Program: programtest.Program(t), StateDir: filepath.Join(s.out, "etcdplay"), Env: append(s.env, "XDG_STATE_HOME="+s.out),
 	}
 	job := fleet.Job{Spec: fleet.Spec{ID: "f", Playbook: "work.hcl", Inventory: "inventory.hcl"}, Cluster: "c1", Files: fleet.Files{}}
 	for _, name := range []string{"work.hcl", "inventory.hcl"} {

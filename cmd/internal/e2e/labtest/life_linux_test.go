@@ -127,7 +127,7 @@ func TestLabLifeFromPackage(t *testing.T) {
 	p.typeLine(0, "etcdplay init ssh://core@"+address(1)+" >inventory.hcl")
 	p.typeLine(0, `echo 'backup "here" { directory = "backups" }' >>inventory.hcl`)
 	p.typeLine(0, `printf 'host "demo-etcd-%s" { address = "10.240.0.%s" }\n' 2 2 3 3 >>inventory.hcl`)
-	home := labHome{labSite: labSite{l: p.lab}, prefix: "demo-etcd-"}
+	home := labHome{l: p.lab, prefix: "demo-etcd-"}
 	p.env = append(p.env, "ETCDPLAY_INVENTORY="+home.Inventory())
 	l := newLabLife(t, home)
 	l.must(l.Begin(l.ctx))

@@ -64,10 +64,11 @@ type generator struct {
 type feature func(*generator) string
 
 func generate(s *site, random *rand.Rand) playbook {
-	g := &generator{site: s, random: random, playbook: playbook{
+	g := &generator{
+		site: s, random: random,
 		main: "main.hcl", files: map[string]string{}, cleanups: map[string]string{},
 		mayRepeat: map[string]bool{}, onlyOnce: map[string]bool{},
-	}}
+	}
 	if g.oneIn(4) {
 		g.hooks = runHook(g)
 	}

@@ -57,7 +57,7 @@ type judge struct {
 
 // Judge finds what is wrong. The same facts always have the same diagnosis.
 func Judge(f facts.Facts) *Diagnosis {
-	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	j := &judge{Facts: f}
 	j.isMistaken = j.judgeMistakenHosts()
 	j.noteReinstalled()
 	j.ID = j.findClusterID()
@@ -135,7 +135,7 @@ func Judge(f facts.Facts) *Diagnosis {
 
 // JudgeEphemeralData is Judge for the code data-ephemeral alone. It needs only the hosts.
 func JudgeEphemeralData(f facts.Facts) *Diagnosis {
-	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	j := &judge{Facts: f}
 	j.judgeEphemeralData()
 	return &j.Diagnosis
 }
@@ -143,7 +143,7 @@ func JudgeEphemeralData(f facts.Facts) *Diagnosis {
 // ChooseFocus says where the answers of the members, and the backups, call for a closer look.
 func ChooseFocus(f facts.Facts) facts.Focus {
 	withoutHosts := facts.Facts{Examination: f.Examination, Client: f.Client, Sources: f.Sources, Now: f.Now}
-	j := &judge{Diagnosis: Diagnosis{Facts: withoutHosts, ID: f.Cluster.ID}, members: f.Cluster.Members}
+	j := &judge{Facts: withoutHosts, ID: f.Cluster.ID, members: f.Cluster.Members}
 	s := j.classify()
 	focus := facts.Focus{AllHosts: j.hasOtherBackup() || slices.ContainsFunc(s.Machines, s.IsAhead)}
 	for _, h := range f.Hosts {

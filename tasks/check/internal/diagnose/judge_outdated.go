@@ -38,7 +38,7 @@ func (j *judge) judgeSuccession() bool {
 
 // JudgeSettings is Judge for the code settings-differ alone. It needs only the hosts of the members.
 func JudgeSettings(f facts.Facts) *Diagnosis {
-	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	j := &judge{Facts: f}
 	j.judgeSettings(nil)
 	return &j.Diagnosis
 }

@@ -12,7 +12,7 @@ import (
 
 // JudgeV2Keys is Judge for the code v2-keys alone. It needs only LiveV2Keys.
 func JudgeV2Keys(f facts.Facts) *Diagnosis {
-	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	j := &judge{Facts: f}
 	j.judgeV2Keys()
 	return &j.Diagnosis
 }

@@ -13,7 +13,7 @@ import (
 // ChoosePeerURLs returns by host the listed peer URLs of the members that run. It returns nil if these all serve and are
 // connected, so that there is nothing to try.
 func ChoosePeerURLs(f facts.Facts) map[string][]string {
-	j := &judge{Diagnosis: Diagnosis{Facts: f}}
+	j := &judge{Facts: f}
 	j.ID = j.findClusterID()
 	running := lists.Filter(j.listMembers(), func(m world.Member) bool {
 		h := j.Host(m.Host)

@@ -17,7 +17,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/factstest"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/wording"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/proc"
 )
@@ -74,7 +73,7 @@ func TestJudgeDifferences(t *testing.T) {
 			w := newNetwork(engine.Look{}, f.InventoryHosts)
 			for i, m := range f.Cluster.Members {
 				f.InventoryHosts[i].Member = engine.MemberSpec{PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
-				seen := &inspect.Host{Host: etcdunit.Host{Process: &proc.Process{PID: 7, Database: proc.File{Inode: 1}, Listeners: inspect.ParseListeners("http://0.0.0.0:2379,http://0.0.0.0:2380")}}}
+				seen := &inspect.Host{Process: &proc.Process{PID: 7, Database: proc.File{Inode: 1}, Listeners: inspect.ParseListeners("http://0.0.0.0:2379,http://0.0.0.0:2380")}}
 				if c.change != nil && (c.all || i == 1) {
 					c.change(seen)
 				}
@@ -100,9 +99,9 @@ func TestRemovedUnitIsNoRival(t *testing.T) {
 	for load, want := range map[string]diagnose.Level{"masked": diagnose.Note, "loaded": diagnose.Warning} {
 		f := healthy(3)
 		h := &hostReader{Host: f.Hosts[0]}
-		h.seen = &inspect.Host{Host: etcdunit.Host{
+		h.seen = &inspect.Host{
 			Unit: conn.Unit{LoadState: load, UnitFileState: "bad"}, Unowned: true, Process: &proc.Process{Unit: "kv.service"},
-		}}
+		}
 		if err := h.readUnit(t.Context(), behindFirewall{}, h.seen); err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +123,7 @@ func TestUnitBetweenStarts(t *testing.T) {
 	for result, want := range map[string]bool{"exit-code": false, "signal": true} {
 		f := healthy(3)
 		h := &hostReader{Host: f.Hosts[0]}
-		h.seen = &inspect.Host{Host: etcdunit.Host{Unit: conn.Unit{ActiveState: "activating", SubState: "auto-restart", Result: result}}}
+		h.seen = &inspect.Host{Unit: conn.Unit{ActiveState: "activating", SubState: "auto-restart", Result: result}}
 		if err := h.readUnit(t.Context(), withoutJournal{}, h.seen); err != nil || h.Runs() != want {
 			t.Errorf("%s: got runs %t, %v, want %t", result, h.Runs(), err, want)
 		}

@@ -6,12 +6,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // TestFindMove: an etcd on a spare host is taken for the cluster only if a run or the inventory's ID says so.
 func TestFindMove(t *testing.T) {
-	serving := []facts.Stray{{Host: "x", Stray: etcd.Stray{ClusterID: "c1", Serves: true}}}
+	serving := []facts.Stray{{Host: "x", ClusterID: "c1", Serves: true}}
 	left := func(peers ...string) []facts.Run { return []facts.Run{{ClusterID: "c1", PeerURLs: peers}} }
 	for name, c := range map[string]struct {
 		id     string
@@ -21,7 +20,7 @@ func TestFindMove(t *testing.T) {
 	}{
 		"a stray":                     {strays: serving, want: "[] false"},
 		"a stray with another ID":     {id: "c2", strays: serving, want: "[] false"},
-		"the ID, without a quorum":    {id: "c1", strays: []facts.Stray{{Host: "x", Stray: etcd.Stray{ClusterID: "c1"}}}, want: "[] false"},
+		"the ID, without a quorum":    {id: "c1", strays: []facts.Stray{{Host: "x", ClusterID: "c1"}}, want: "[] false"},
 		"the ID":                      {id: "c1", strays: serving, want: "[x] false"},
 		"a run has moved all":         {runs: left("x", "y"), want: "[x y] true"},
 		"a run has moved most":        {runs: left("a", "x", "y"), want: "[x y] false"},

@@ -115,7 +115,7 @@ func (k *comparer) hashMember(ctx context.Context, m world.Member, revision int6
 	case err != nil:
 		return hashAnswer{err: err}
 	case read.Header.Revision < revision:
-		return hashAnswer{Sum: Sum{Behind: true}, latest: read.Header.Revision}
+		return hashAnswer{Behind: true, latest: read.Header.Revision}
 	}
 	got.latest = read.GetHeader().GetRevision()
 

@@ -114,11 +114,11 @@ func TestSnapshotStaysWithinQuota(t *testing.T) {
 		"late answers, busy":         {&sender{space: tight, growth: 1e6, rate: 1e6, lag: 8 * time.Second}, 2, ErrQuota},
 		"clients wake up":            {&sender{space: tight, rate: 100e6, burstAfter: 5 * time.Second}, 3, ErrQuota},
 		"a stalled process":          {&sender{space: roomy, growth: 10e6, rate: 100e6, stallAfter: 5 * time.Second}, 2, nil},
-		"stalled before any sample":  {&sender{space: space{size: 62e6, inUse: 58e6, quota: 100e6}, growth: 3e6, rate: 200e6, stallAfter: time.Millisecond}, 2, nil},
+		"stalled before any sample":  {&sender{size: 62e6, inUse: 58e6, quota: 100e6, growth: 3e6, rate: 200e6, stallAfter: time.Millisecond}, 2, nil},
 		"stalled in the second try":  {&sender{space: roomy, growth: 1e6, rate: 5e6, stallAfter: time.Minute}, 3, nil},
-		"full already":               {&sender{space: space{size: 2e9, inUse: 2e9, quota: 2e9}, rate: 1e6}, 1, nil},
-		"an alarm of another member": {&sender{space: space{size: 1.99e9, inUse: 1.99e9, quota: 2e9, hasAlarm: true}, rate: 1e6}, 1, nil},
-		"a member that has no quota": {&sender{space: space{size: 2e9, inUse: 2e9, quota: -1}, growth: 10e6, rate: 1e6}, 1, nil},
+		"full already":               {&sender{size: 2e9, inUse: 2e9, quota: 2e9, rate: 1e6}, 1, nil},
+		"an alarm of another member": {&sender{size: 1.99e9, inUse: 1.99e9, quota: 2e9, hasAlarm: true, rate: 1e6}, 1, nil},
+		"a member that has no quota": {&sender{size: 2e9, inUse: 2e9, quota: -1, growth: 10e6, rate: 1e6}, 1, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -137,7 +137,7 @@ func TestSnapshotStaysWithinQuota(t *testing.T) {
 
 func TestOtherErrorsOfSnapshotStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, failure := &sender{space: space{size: 1e9, quota: 2e9}}, errors.New("the relay cannot be reached")
+		s, failure := &sender{size: 1e9, quota: 2e9}, errors.New("the relay cannot be reached")
 		err := withinQuota(t.Context(), s.read, nil, func(_ context.Context, p Permit, _ Progress) error {
 			time.Sleep(2 * p.Limit)
 			return failure

@@ -103,7 +103,7 @@ func (l raftLog) listMembers(db *Outline, snapDir string, end uint64) (members [
 	}
 	// A voter never becomes a learner again, so a promotion counts however old it is.
 	for _, id := range l.from.GetConfState().GetVoters() {
-		all.apply(memberChange{OutlineMember: OutlineMember{ID: strconv.FormatUint(id, 16)}, IsPromote: true})
+		all.apply(memberChange{ID: strconv.FormatUint(id, 16), IsPromote: true})
 	}
 	for _, c := range l.listChanges(max(l.commit, db.Applied)) {
 		// The limit of learners is a setting, so only the database shows that one was refused.

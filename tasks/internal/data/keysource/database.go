@@ -54,8 +54,9 @@ func (o *Opener) readDatabase(ctx context.Context, f *os.File, name string) (dat
 }
 
 func convertRow(r etcddb.Row) keyset.Row {
-	return keyset.Row{Name: r.Key, Facts: keyset.Facts{
+	return keyset.Row{
+		Name:     r.Key,
 		Revision: r.Revision, Created: r.Created, Version: r.Version,
 		Size: int64(len(r.Value)), At: r.ValueAt, Leased: r.Lease != 0, Deleted: r.Deleted,
-	}}
+	}
 }

@@ -100,7 +100,7 @@ func (p *replay) readPart(compressed []byte, wanted keyset.Span) error {
 func (p *replay) readRecord(record segment.Record, revision segment.Revision) error {
 	// The fields of an mvccpb.KeyValue. To unmarshal it would copy every value.
 	const name, created, version, value, lease = 1, 2, 4, 5, 6
-	r := keyset.Row{Facts: keyset.Facts{Revision: revision.Number, Arrived: revision.Arrived, Late: revision.IsLate()}}
+	r := keyset.Row{Revision: revision.Number, Arrived: revision.Arrived, Late: revision.IsLate()}
 	switch record.Kind {
 	case segment.RevisionKind:
 		if p.pass != nil {

@@ -62,7 +62,7 @@ func (a *audited) takeBackup(context.Context) error {
 func (a *audited) list(context.Context) ([]segment.Name, []segment.Base, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	only := segment.Name{FirstPart: 1, LastPart: 1, Span: segment.Span{After: 5, Last: 5, Until: time.Now()}}
+	only := segment.Name{FirstPart: 1, LastPart: 1, After: 5, Last: 5, Until: time.Now()}
 	return []segment.Name{only}, slices.Clone(a.bases), a.unlisted
 }
 

@@ -144,7 +144,7 @@ func TestCrashBeforeThePosition(t *testing.T) {
 	r.must(nil, err)
 	p := s.read()
 	s.close()
-	h := segment.Header{Chain: p.Chain, Number: p.Part + 1, Span: segment.Span{After: p.Last, Last: p.Last + 50, From: p.Until, Until: p.Until}}
+	h := segment.Header{Chain: p.Chain, Number: p.Part + 1, After: p.Last, Last: p.Last + 50, From: p.Until, Until: p.Until}
 	content, err := segment.Seal(h, nil, nil)
 	r.must(nil, err)
 	r.must(nil, os.WriteFile(filepath.Join(s.locate("memory"), h.Name().String()), content, 0o600))
@@ -194,14 +194,14 @@ func TestWatchThatSkipsARevision(t *testing.T) {
 // TestNeedIsUnknownWithoutAListing guards against a notice that a backup was taken, when only its destination has gone.
 func TestNeedIsUnknownWithoutAListing(t *testing.T) {
 	away := Destination{List: func(context.Context) ([]segment.Name, []segment.Base, error) { return nil, nil, os.ErrDeadlineExceeded }}
-	b := newBackups(&recorder{Options: Options{Destinations: []Destination{away}}, spool: &spool{dir: t.TempDir()}})
+	b := newBackups(&recorder{Destinations: []Destination{away}, spool: &spool{dir: t.TempDir()}})
 	if why, isKnown := b.findNeed(t.Context(), position{Part: 1}); isKnown {
 		t.Errorf("got the need %q, want it to be unknown", why)
 	}
 }
 
 func TestFindBreach(t *testing.T) {
-	p := position{Chain: segment.Chain{ClusterID: "c", ID: "1"}, Last: 10}
+	p := position{ClusterID: "c", ID: "1", Last: 10}
 	for now, want := range map[probe]segment.Cause{
 		{revision: 10, oldest: 10}:             "",
 		{revision: 11, oldest: 11}:             segment.Compacted,

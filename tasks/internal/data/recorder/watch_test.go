@@ -107,7 +107,7 @@ func TestVote(t *testing.T) {
 	} {
 		v := vote{needed: c.needed}
 		for i, hash := range c.hashes {
-			v.ballots = append(v.ballots, ballot{member{Member: world.Member{Name: "abc"[i : i+1]}}, hash})
+			v.ballots = append(v.ballots, ballot{member{Name: "abc"[i : i+1]}, hash})
 		}
 		got, _ := v.findAgreed()
 		if dissent := strings.Join(v.listDissenting(), ""); got != c.want || dissent != c.dissent {

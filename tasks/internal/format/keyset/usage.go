@@ -125,7 +125,7 @@ func (m *measurement) openPrefixes(name []byte) {
 		if slash < 0 {
 			return
 		}
-		m.open = append(m.open, openPrefix{Usage: Usage{Name: name[:known+slash+1]}})
+		m.open = append(m.open, openPrefix{Name: name[:known+slash+1]})
 	}
 }
 

@@ -15,7 +15,7 @@ func measureRows(t *testing.T, words string, limit int) Top {
 	var rows []Row
 	for i, word := range strings.Fields(words) {
 		name, size, isWrite := strings.Cut(word, "=")
-		r := Row{Name: []byte(name), Facts: Facts{Revision: int64(i + 2), Deleted: !isWrite}}
+		r := Row{Name: []byte(name), Revision: int64(i + 2), Deleted: !isWrite}
 		versions[name]++
 		if isWrite {
 			_, _ = fmt.Sscan(size, &r.Size) // the test has written a number

@@ -118,7 +118,7 @@ func TestAdviceNamesDataOfRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := survey{Look: engine.Look{Host: host}, database: database{least: mb, isLive: true}}
+	s := survey{Host: host, database: database{least: mb, isLive: true}}
 	for dir, want := range map[string]bool{"/data.before-20270102T073705Z-c118": true, "/data.failed-1f": false} {
 		got := s.advise(disk{hasDatabase: true, old: []entry{{kind: "leftover", path: dir, bytes: mb}}})
 		if strings.Contains(got, "undo-restore") != want {

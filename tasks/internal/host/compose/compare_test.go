@@ -51,7 +51,7 @@ var stubService = Service{Files: []string{"/s/compose.yaml"}, Name: "etcd"}
 // newContainer takes lines such as "port 2379/tcp 10.0.0.1 2379".
 func newContainer(lines string) container.Container {
 	c := container.Container{
-		Name: "kv", Created: time.Now(), Spec: container.Spec{Env: map[string]string{}},
+		Name: "kv", Created: time.Now(), Env: map[string]string{},
 		Ports: map[string][]container.Binding{}, Networks: map[string]container.Endpoint{"s_default": {}}, NetworkMode: "s_default",
 	}
 	for line := range strings.Lines(lines) {

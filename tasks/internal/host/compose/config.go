@@ -139,7 +139,7 @@ func (s Service) parseConfig(text []byte) (Config, error) {
 		return Config{}, fmt.Errorf("there is no service %s", s.Name)
 	}
 	c := Config{
-		Spec:    container.Spec{Image: service.Image, User: string(service.User), Entrypoint: service.Entrypoint, Command: service.Command, Env: map[string]string{}},
+		Image: service.Image, User: string(service.User), Entrypoint: service.Entrypoint, Command: service.Command, Env: map[string]string{},
 		Project: cmp.Or(s.Project, p.Name, s.defaultProject()),
 		Restart: service.Restart,
 		Names:   []string{service.ContainerName},

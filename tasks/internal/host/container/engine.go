@@ -273,10 +273,8 @@ func (e Engine) List(ctx context.Context, r conn.Reader, labels ...string) ([]Co
 
 func (i inspected) toContainer(e Engine) Container {
 	c := Container{
-		Spec: Spec{
-			Engine: e, Image: i.Config.Image, HasImage: true,
-			Entrypoint: i.Config.Entrypoint, Command: i.Config.Cmd, Env: ParseEnv(i.Config.Env), User: i.Config.User,
-		},
+		Engine: e, Image: i.Config.Image, HasImage: true,
+		Entrypoint: i.Config.Entrypoint, Command: i.Config.Cmd, Env: ParseEnv(i.Config.Env), User: i.Config.User,
 		ID: i.ID, Name: strings.TrimPrefix(i.Name, "/"), ImageID: i.Image, Labels: i.Config.Labels,
 		Status: i.State.Status, PID: i.State.Pid, ExitCode: i.State.ExitCode, Started: i.State.StartedAt,
 		Restarts: i.RestartCount, Policy: i.HostConfig.RestartPolicy.Name,

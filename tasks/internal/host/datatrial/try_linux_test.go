@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -39,7 +38,7 @@ func TestNoVerdictWithoutEtcd(t *testing.T) {
 	} {
 		root := t.TempDir()
 		must(t, os.WriteFile(root+"/"+c.file, []byte(c.content), 0o755), os.Symlink(c.file, root+"/etcd3"), os.WriteFile(root+"/0.wal", []byte("entries"), 0o600))
-		q := Request{Dirs: ondisk.Dirs{Data: "/", WAL: "/"}, Binary: "/etcd3", Timeout: time.Minute, MaxBytes: c.maxBytes}
+		q := Request{Data: "/", WAL: "/", Binary: "/etcd3", Timeout: time.Minute, MaxBytes: c.maxBytes}
 		got := Try(t.Context(), onhost.Root(root), q, func(output []byte) string { return string(output) })
 		left, err := filepath.Glob(filepath.Join(root, scratchPattern))
 		if got.Outcome != c.want || !strings.Contains(got.Why, c.says) || len(left) > 0 || err != nil {
@@ -89,7 +88,7 @@ func TestGenuineEtcd(t *testing.T) {
 		must(t, err)
 		t.Cleanup(s.remove)
 		data := s.work() + "/data"
-		q := Request{Dirs: ondisk.Dirs{Data: data, WAL: data + "/member/wal"}, Binary: s.work() + "/etcd", Commit: 4, Timeout: time.Minute}
+		q := Request{Data: data, WAL: data + "/member/wal", Binary: s.work() + "/etcd", Commit: 4, Timeout: time.Minute}
 		must(t, os.Mkdir(s.work(), 0o700), os.WriteFile(q.Binary, binary, 0o755), s.fill(t.Context()))
 		output, err := s.runEtcd(t.Context(), q.Binary, "data", q.Commit)
 		if errors.Is(err, os.ErrPermission) && os.Geteuid() != 0 {

@@ -62,7 +62,7 @@ func ReadRunning(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, e
 		isIdle <- err == nil && len(running.Processes) == 0
 	}()
 	if u, err := r.Unit(ctx, c.Unit); <-isIdle && err == nil {
-		return &Host{Host: etcdunit.Host{Unit: u}, reader: r, cluster: c}, nil
+		return &Host{Unit: u, reader: r, cluster: c}, nil
 	}
 	return Read(ctx, r, c)
 }

@@ -97,9 +97,9 @@ func ReadOwner(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Owner, err
 		data := world.Data{Known: true, Present: true, Member: wal.Member, Cluster: wal.Cluster}
 		return Owner{Data: data, OnlyWAL: head.ExitCode == exitOnlyWAL}, nil
 	case exitLacksWAL:
-		return Owner{Data: world.Data{Known: true, Present: true}, LacksWAL: true}, nil
+		return Owner{Known: true, Present: true, LacksWAL: true}, nil
 	case exitNoData:
-		return Owner{Data: world.Data{Known: true}}, nil
+		return Owner{Known: true}, nil
 	}
 	return Owner{}, nil
 }

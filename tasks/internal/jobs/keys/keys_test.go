@@ -104,7 +104,7 @@ func TestDescribeOtherCluster(t *testing.T) {
 		return &keysource.Source{Name: keysource.Name{Kind: keysource.File, Text: "/s"}, Sum: sum, Members: []keysource.Member{{ID: id, Name: name, PeerURLs: urls}}}
 	}
 	stored := func(clusterID string) *keysource.Source {
-		return &keysource.Source{Name: keysource.Name{Kind: keysource.Backup}, Backup: &backup.Backup{Record: backup.Record{ClusterID: clusterID}}}
+		return &keysource.Source{Name: keysource.Name{Kind: keysource.Backup}, Backup: &backup.Backup{ClusterID: clusterID}}
 	}
 	for name, c := range map[string]struct {
 		from    *keysource.Source

@@ -39,7 +39,7 @@ func readDefaultData(ctx context.Context, l engine.Look, perhapsNew bool) (start
 		// The model of a plan does not know what a member would find there. It asks so that the run foresees it.
 		conn.LookAt(ctx, l.Host, &member)
 		if errors.Is(member.Err, fs.ErrNotExist) && !l.Began.IsZero() {
-			empty := inspect.Owner{Data: world.Data{Known: true}} // as for every new member, without starting a program
+			empty := inspect.Owner{Known: true} // as for every new member, without starting a program
 			return startData{empty, dirs}, nil
 		}
 	}

@@ -148,7 +148,7 @@ func TestWhenALearnerIsRestarted(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			h, a := &test.host, unitArgs{Unit: "etcd.service", State: "started"}
 			h.begun = time.Now()
-			hands := engine.Hands{Look: engine.Look{Say: func(string, ...any) {}}, Host: h}
+			hands := engine.Hands{Say: func(string, ...any) {}, Host: h}
 			err := startJoining(t.Context(), hands, a, unitState{Invocation: "old", Notifies: h.notifies}, a.runner().Start)
 			if ends := time.Since(h.begun); err != nil || h.restarted != test.restarted || ends != test.ends {
 				t.Errorf("%s: got a restart at %s, the end at %s and %v, want %s and %s", name, h.restarted, ends, err, test.restarted, test.ends)

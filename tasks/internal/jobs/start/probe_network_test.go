@@ -87,7 +87,7 @@ func (startingHost) Journal(context.Context, conn.JournalQuery) ([]conn.JournalE
 
 func TestSlowProbeProvesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := probe{Hands: engine.Hands{Look: engine.Look{Host: startingHost{}}, Host: startingHost{}}}
+		p := probe{Look: engine.Look{Host: startingHost{}}, Host: startingHost{}}
 		err := p.judgeStart(t.Context(), 1, nil)
 		if got := describeFailure(err); !strings.HasPrefix(got, "did not finish") {
 			t.Errorf("after %v, the probe %s", err, got)

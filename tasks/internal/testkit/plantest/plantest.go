@@ -32,8 +32,7 @@ func Cluster(healthy ...bool) *world.World {
 
 // ListFailed returns the IDs of the checks that refuse.
 func ListFailed(v world.Verdict) (ids []string) {
-	var r *world.Refusal
-	if errors.As(v.Err(), &r) {
+	if r, ok := errors.AsType[*world.Refusal](v.Err()); ok {
 		for _, c := range r.Failed {
 			ids = append(ids, c.ID)
 		}

@@ -111,7 +111,7 @@ func BenchmarkBases(b *testing.B) {
 				for range perCommit {
 					w.database = slices.Concat(w.pages...)
 					d.apply(w)
-					j := &job{Request: Request{Scratch: h.dir}, file: pages.Scan(w.database), wal: wal}
+					j := &job{Scratch: h.dir, file: pages.Scan(w.database), wal: wal}
 					all[d.name+": "+judgeBase(b, h, j)]++
 				}
 			}

@@ -28,11 +28,12 @@ type consuming struct {
 
 func newConsuming(t *testing.T, snapshot string, bump int64) consuming {
 	dir := t.TempDir()
-	c := consuming{T: t, restoreArgs: restoreArgs{
+	c := consuming{
+		T:        t,
 		Snapshot: filepath.Join(dir, "etcd.snapshot-"+snaptest.RunID+".db"), DataDir: filepath.Join(dir, "etcd"), Consume: true,
 		Name: "m1", PeerURLs: []string{snaptest.Peer}, InitialCluster: "m1=" + snaptest.Peer + ",m2=http://10.240.0.2:2380", Token: "new",
 		RevisionBump: &bump, MarkCompacted: bump > 0,
-	}}
+	}
 	c.must(os.Rename(snaptest.CopyOf(t, snapshot), c.Snapshot))
 	c.hands = snaptest.Hands(t, engine.Cluster{Token: "old", DataDir: c.DataDir})
 	return c

@@ -37,7 +37,7 @@ func TestRestoreInLayouts(t *testing.T) {
 					a.WALDir = &log
 				}
 				there := len(allDirs(t, dir))
-				host := &snaptest.CutOff{Quiet: snaptest.Quiet{Host: snaptest.Here(t)}, Left: cut, Err: conn.ErrOutcomeUnknown}
+				host := &snaptest.CutOff{Host: snaptest.Here(t), Left: cut, Err: conn.ErrOutcomeUnknown}
 				h := snaptest.Hands(t, engine.Cluster{DataDir: at("etcd")})
 				h.Host, h.Look.Host = host, host
 				attempt := func() (restoreState, restoreResults, error) {

@@ -72,7 +72,7 @@ func rankHosts(hosts []string, cluster world.Cluster) []memberChoice {
 	}
 	var all []candidate
 	for i, host := range hosts {
-		c := candidate{memberChoice: memberChoice{Host: host, Why: "no member answers"}, rank: 4}
+		c := candidate{Host: host, Why: "no member answers", rank: 4}
 		for _, m := range cluster.Members {
 			switch {
 			case m.Host != host:

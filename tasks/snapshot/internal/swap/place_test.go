@@ -59,7 +59,7 @@ func TestSwapIsWhole(t *testing.T) {
 					put(strings.TrimPrefix(newLog, dir)+"/0.wal", "new log")
 					put(c.Restored+"/"+provenance.MarkerName, fmt.Sprintf(`{"format":1,"run":"r1","sum":"s","token":"t","initial_cluster":"m1=%s","wal_dir":%q}`, snaptest.Peer, marked))
 
-					h := &snaptest.CutOff{Quiet: snaptest.Quiet{Host: snaptest.Here(t), State: conn.Unit{ActiveState: "inactive", LoadState: "masked"}}, Left: cut, Err: cause}
+					h := &snaptest.CutOff{Host: snaptest.Here(t), State: conn.Unit{ActiveState: "inactive", LoadState: "masked"}, Left: cut, Err: cause}
 					if c.Mounted {
 						h.Mount = at("etcd")
 					}

@@ -24,12 +24,12 @@ import (
 
 func newRestoredHost(name string) restoredHost {
 	return restoredHost{
-		HostEvidence: world.HostEvidence{Host: name, Looked: true, Masked: true, Ours: true},
-		point:        provenance.RestorePoint{ClusterID: "old", Serving: true, Data: "/etcd", HadData: true, Lost: []string{"c"}},
-		data:         swappedDir{path: "/etcd", run: "r1", live: true, before: true, isNew: true},
-		marker:       provenance.Marker{Run: "r1", Revision: 10, ClusterID: "new"},
-		oldMember:    "1",
-		usage:        &datadir.Usage{HasWAL: true, Revision: 10},
+		Host: name, Looked: true, Masked: true, Ours: true,
+		point:     provenance.RestorePoint{ClusterID: "old", Serving: true, Data: "/etcd", HadData: true, Lost: []string{"c"}},
+		data:      swappedDir{path: "/etcd", run: "r1", live: true, before: true, isNew: true},
+		marker:    provenance.Marker{Run: "r1", Revision: 10, ClusterID: "new"},
+		oldMember: "1",
+		usage:     &datadir.Usage{HasWAL: true, Revision: 10},
 	}
 }
 
@@ -58,7 +58,7 @@ func TestUndoRule(t *testing.T) {
 		"perhaps rejoined": {func(h *restoredHost) { h.marker.Run, h.owner, h.member, h.oldMember = "", "old", "2", "" }, "different members", false},
 		"started empty":    {func(h *restoredHost) { h.marker.Run, h.owner, h.member = "", "old", "1" }, "", true},
 	} {
-		hosts := restoredHosts{newRestoredHost("a"), newRestoredHost("b"), {HostEvidence: world.HostEvidence{Host: "c", Dead: true}}}
+		hosts := restoredHosts{newRestoredHost("a"), newRestoredHost("b"), {Host: "c", Dead: true}}
 		c.change(&hosts[1])
 		got := ""
 		for _, check := range hosts.mayUndo(false).Checks {
@@ -105,7 +105,7 @@ type undoBench struct {
 
 func newUndoBench(t *testing.T, isMounted bool, wal string) *undoBench {
 	b := &undoBench{t: t, dir: t.TempDir(), wal: "etcd/member/wal"}
-	b.host = &snaptest.CutOff{Quiet: snaptest.Quiet{Host: snaptest.Here(t), State: conn.Unit{ActiveState: "inactive", LoadState: "masked"}}, Left: 100, Err: conn.ErrOutcomeUnknown}
+	b.host = &snaptest.CutOff{Host: snaptest.Here(t), State: conn.Unit{ActiveState: "inactive", LoadState: "masked"}, Left: 100, Err: conn.ErrOutcomeUnknown}
 	if isMounted {
 		b.host.Mount = b.at("etcd")
 	}

@@ -60,8 +60,7 @@ func TestDamage(t *testing.T) {
 		}
 		for _, unhashed := range []bool{false, true} { // skip_hash_check does not excuse a wrong checksum
 			_, err := inspectSnapshot(t.Context(), "", path, unhashed)
-			var said *onhost.Error
-			if !errors.As(err, &said) {
+			if _, ok := errors.AsType[*onhost.Error](err); !ok {
 				t.Fatalf("bit %#x of byte %d flipped (seed %d): %v", bit, at, seed, err)
 			}
 		}

@@ -56,7 +56,7 @@ It asks first; without a terminal it does not ask.`,
 }
 
 func (p *fleets) abortCommand() *cobra.Command {
-	d := decisionFlags{Decision: fleet.Decision{Closes: true}}
+	d := decisionFlags{Closes: true}
 	return d.addTo(&cobra.Command{
 		Use:   "abort FLEET",
 		Short: "close a fleet run, and clean up its unfinished runs",

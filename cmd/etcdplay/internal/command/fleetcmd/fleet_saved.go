@@ -87,7 +87,7 @@ func (p *fleets) runSaved(cmd *cobra.Command, saved *operation.FleetPlan, flags 
 	}
 	f := &fleet.Fleet{Spec: saved.Fleet.Spec}
 	for _, c := range saved.Fleet.Clusters { // only what approve has shown
-		f.Clusters = append(f.Clusters, fleet.Cluster{Name: c.Name, Wave: c.Wave, Values: c.Values, Outcome: fleet.Outcome{State: fleet.Waiting}})
+		f.Clusters = append(f.Clusters, fleet.Cluster{Name: c.Name, Wave: c.Wave, Values: c.Values, State: fleet.Waiting})
 	}
 	f.Plan, f.Created, f.User, f.Flags = saved.Hash, time.Now().UTC(), p.ui.Site.User(), p.flagsForOthers()
 	f.Confirm = flags.spec.Confirm // as with the plan of a run, they are typed by whoever runs it

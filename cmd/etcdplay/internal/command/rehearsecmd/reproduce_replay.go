@@ -10,7 +10,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -75,7 +74,7 @@ func replayRun(ui *console.Console, dir string) error {
 	}
 	ui.Site.UsePlaybooksOf(&runs.Record{Dir: filepath.Join(dir, replayOriginal)})
 	return ui.Play(operation.Request{
-		Playbook: r.Playbook, Target: site.Target{Inventory: s.Inventory(), VarsFiles: []string{filepath.Join(dir, replayVars)}, Vars: r.Vars},
+		Playbook: r.Playbook, Inventory: s.Inventory(), VarsFiles: []string{filepath.Join(dir, replayVars)}, Vars: r.Vars,
 		Rehearsal: true, Stage: &reenact.Stage{Stop: r.Stop, Unsent: r.Unsent, Kill: killProcess},
 	})
 }

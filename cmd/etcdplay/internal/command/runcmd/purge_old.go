@@ -12,7 +12,6 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -123,7 +122,7 @@ func findSpare(ctx context.Context, ui *console.Console, p *retention.Purge, clu
 func bindHealthy(ctx context.Context, ui *console.Console, cluster []*retention.Run) (*operation.Binding, error) {
 	r := cluster[slices.IndexFunc(cluster, func(r *retention.Run) bool { return len(r.Left) > 0 })]
 	old := "old=" + r.Left[0].Host + ":/" + r.ID // the playbook is not run, but needs a value
-	src := operation.Source{Playbook: "purge", Target: site.Target{Inventory: r.Inventory, Cluster: r.Cluster, Vars: []string{old}}, WithoutSecrets: true}
+	src := operation.Source{Playbook: "purge", Inventory: r.Inventory, Cluster: r.Cluster, Vars: []string{old}, WithoutSecrets: true}
 	if r.Mirrored { // a worker has only the run's copies
 		past, err := ui.Site.OpenRun(r.ID)
 		if err != nil {

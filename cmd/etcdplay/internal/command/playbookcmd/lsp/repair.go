@@ -86,7 +86,7 @@ type repairer struct {
 }
 
 func newRepairer(src []byte, known verdicts, trustsIndent bool) *repairer {
-	return &repairer{repaired: repaired{src: bytes.Clone(src)}, verdicts: known, lines: slices.Collect(bytes.Lines(src)), trustsIndent: trustsIndent}
+	return &repairer{src: bytes.Clone(src), verdicts: known, lines: slices.Collect(bytes.Lines(src)), trustsIndent: trustsIndent}
 }
 
 func (r *repairer) readLines() {
