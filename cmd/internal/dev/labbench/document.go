@@ -116,7 +116,7 @@ etcdplay also plans, checks the quorum before each change, keeps a run journal, 
 - In a recovery of the quorum, all members are stopped, and two have lost their WAL. The recovery and the compressed backup have
   keys like those of Kubernetes, which compress about 5 to 1.
 - After a restore, etcdplay compares the members' data by HashKV. Above about 2 GB on this machine, a hash would pause a member for more
-  than 2 s. etcdplay then compares snapshots instead, which adds about a minute.
+  than 2 s. etcdplay then compares snapshots instead, which adds more than a minute. The jobs with 2 GB are at that limit, so their rounds can differ by that much.
 
 ## Times
 
