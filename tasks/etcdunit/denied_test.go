@@ -79,6 +79,10 @@ func TestUnreadFileLeavesSettingsUnknown(t *testing.T) {
 		`while read -r line; do export "$line"; done <"/etc/$(hostname).env"`:        computed,
 		`set -- --data-dir="$(<"$(find-bin)/../etc/dir")"`:                           computed,
 		`set -- --data-dir="$(cat <"$(find-etc)/dir")/x"`:                            computed,
+		`F=/etc/$(hostname).env; [ -f "$F" ] && . "$F"`:                              computed,
+		`D=/etc/$(hostname); if [ -d "$D" ]; then . "$D/env"; fi`:                    computed,
+		`for f in /etc/$(hostname)/*; do [ -r "$f" ] && . "$f"; done`:                computed,
+		`cd "$(find-etc)"; . ./dir`:                                                  computed,
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil {
@@ -109,6 +113,13 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 		`set -- --data-dir="$(realpath /etc/secret/env)"`:            "",
 		`set -- --data-dir="$(realpath /etc/link/..)"`:               "",
 		`. /etc/missing`: "/var/lib/etcd",
+
+		`[ -f "/etc/$(hostname)" ] && set -- --data-dir=/srv/etcd`:     "",
+		`[ -d "/srv/$(hostname)" ] || set -- --data-dir=/srv/etcd`:     "",
+		`F=/etc/$(hostname); [ -s "$F" ] && ETCD_DATA_DIR=$(cat "$F")`: "",
+		`[ -f "/etc/$(hostname)" ] && set -- --name=other`:             "/var/lib/etcd",
+		`[ -f "/etc/$(hostname).pem" ] || exit 1`:                      "/var/lib/etcd",
+		`D=/var/log/$(hostname); [ -d "$D" ] || mkdir "$D"`:            "/var/lib/etcd",
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil {
@@ -117,6 +128,22 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 		dir, why := s.DataDir()
 		if dir.Value != want || (why == "") == (want == "") || s.Unclear() != "" {
 			t.Errorf("%s: the data directory is %q (%q, %q), want %q", begin, dir.Value, why, s.Unclear(), want)
+		}
+	}
+}
+
+// TestExportedOutputMayAddSettings: output counts also if the script keeps it in a variable first.
+func TestExportedOutputMayAddSettings(t *testing.T) {
+	for begin, showsAll := range map[string]bool{
+		`export $(cat /etc/secret/env)`:          false,
+		`V=$(cat /etc/secret/env); export $V`:    false,
+		`V=$(print-settings); eval "${V}"`:       false,
+		`V=ETCD_NAME=a; export $V`:               true,
+		`V=$(cat /etc/secret/env); export PW=$V`: true,
+	} {
+		s, err := readWithSecret(t, begin, fs.ErrPermission)
+		if err != nil || s.ShowsAll() != showsAll {
+			t.Errorf("%s: ShowsAll is %t (%v), want %t", begin, s.ShowsAll(), err, showsAll)
 		}
 	}
 }

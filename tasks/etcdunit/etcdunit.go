@@ -81,23 +81,30 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 		program.Err = nil
 	}
 	unit := cmdline.Process{Argv: cmdline.ExpandVariables(argv, files.Env), Env: files.Env}
-	s, err = startOf(ctx, r, unit, program, files, false)
+	s, err = startOf(ctx, r, unit, program, files, script.Guess{})
 	s.mainPID = u.MainPID
 	if err != nil || u.LoadState == "masked" { // its scripts lack the variables of the unit
 		return s, err
 	}
 	searched := overlay.Unnoted(r) // what is only searched is not a file of the configuration, which an edit may change
+	for _, guess := range s.chain.ListOtherGuesses() {
+		otherwise, err := startOf(ctx, searched, unit, program, files, guess)
+		if err != nil {
+			return s, err
+		}
+		s.keepAgreedSettings(otherwise)
+	}
 	s.whyMayForce, err = s.chain.FindForcing(ctx, searched, func() (bool, error) {
-		otherwise, err := startOf(ctx, r, unit, program, files, true)
+		otherwise, err := startOf(ctx, r, unit, program, files, script.Guess{ProgramsFail: true})
 		by, why := otherwise.ForcesNewCluster()
 		return by != "" || why != "", err
 	})
 	return s, err
 }
 
-// startOf follows the command of a unit to etcd. program and failing are as for script.Follow.
-func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program conn.Glance, files unitfiles.Unit, failing bool) (Start, error) {
-	t, err := script.Follow(ctx, r, unit, program, failing)
+// startOf follows the command of a unit to etcd. program and guess are as for script.Follow.
+func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program conn.Glance, files unitfiles.Unit, guess script.Guess) (Start, error) {
+	t, err := script.Follow(ctx, r, unit, program, guess)
 	if err != nil {
 		return Start{}, err
 	}

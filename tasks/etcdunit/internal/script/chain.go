@@ -40,11 +40,16 @@ func (t Chain) LastScript() string {
 	return "ExecStart= of the unit"
 }
 
-// takesOutput matches code that makes variables of the output of a program.
-var takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
+// makesVariables matches code that makes variables of the output of a program, or of the variable that the group names.
+var makesVariables = lazyregexp.New(`(?:^|[\s;(])(?:export|eval|source|\.) +"?(?:[$<]\(|\$\{?(\w+))`)
 
 // TakesOutput reports whether a script makes variables of the output of a program.
-func (t Chain) TakesOutput() bool { return takesOutput.MatchString(t.code) }
+func (t Chain) TakesOutput() bool {
+	return slices.ContainsFunc(makesVariables.FindAllStringSubmatch(t.code, -1), func(match []string) bool {
+		variable := match[1]
+		return variable == "" || strings.Contains(t.values[variable], cmdline.Unknown)
+	})
+}
 
 // MentionsEtcd reports whether anything suggests that the unit runs etcd, or its program is not known.
 // env has the variables that etcd would get.

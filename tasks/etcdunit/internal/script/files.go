@@ -26,6 +26,7 @@ const unknownText = cmdline.Unknown + "\n"
 // hostFiles gives a script read-only access to the files of a host.
 type hostFiles struct {
 	conn.Reader
+	guess  Guess
 	mu     sync.Mutex
 	err    error // of the host, not of a file
 	unread unreadPaths
@@ -43,8 +44,12 @@ func (h *hostFiles) readFile(ctx context.Context, name string) ([]byte, error) {
 	return content, err
 }
 
-// resolvePath returns the path on the host that a script means in its working directory.
+// resolvePath returns the path on the host that a script means in its working directory. A computed path is
+// returned as it is, because a .. would remove the computed part.
 func resolvePath(ctx context.Context, name string) string {
+	if isComputed(name) {
+		return name
+	}
 	if !path.IsAbs(name) {
 		name = path.Join(interp.HandlerCtx(ctx).Dir, name)
 	}
@@ -81,12 +86,12 @@ func (h *hostFiles) noteError(name string, err error) error {
 
 func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
 	isWritten := flag&(os.O_WRONLY|os.O_RDWR) != 0
-	if isComputed(name) && !isWritten { // before resolvePath, because a .. would remove the computed part
-		h.noteUnread(unreadPaths{used: name})
-		return discardedWrites{strings.NewReader("")}, nil
-	}
 	name = resolvePath(ctx, name)
 	if isWritten || name == os.DevNull {
+		return discardedWrites{strings.NewReader("")}, nil
+	}
+	if isComputed(name) {
+		h.noteUnread(unreadPaths{used: name})
 		return discardedWrites{strings.NewReader("")}, nil
 	}
 	content, err := h.readFile(ctx, name)
@@ -116,10 +121,10 @@ func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error)
 
 // readOperand reads the file that an argument of cat names.
 func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, error) {
-	if strings.HasPrefix(operand, "-") || isComputed(operand) {
+	name := resolvePath(ctx, operand)
+	if strings.HasPrefix(operand, "-") || isComputed(name) {
 		return nil, errors.ErrUnsupported
 	}
-	name := resolvePath(ctx, operand)
 	if name == os.DevNull {
 		return nil, nil
 	}
@@ -133,9 +138,10 @@ func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, er
 // printRealPath does what readlink -f does, with which scripts find the files beside them.
 func (h *hostFiles) printRealPath(ctx context.Context, operand string) error {
 	output := unknownText
-	isPlain := !isComputed(operand) && !strings.HasPrefix(operand, "-") && !strings.Contains(operand, "..") // .. may follow a link
+	name := resolvePath(ctx, operand)
+	isPlain := !isComputed(name) && !strings.HasPrefix(operand, "-") && !strings.Contains(operand, "..") // .. may follow a link
 	if isPlain {
-		resolved, err := conn.Resolve(ctx, h.Reader, resolvePath(ctx, operand))
+		resolved, err := conn.Resolve(ctx, h.Reader, name)
 		if errors.Is(err, conn.ErrUnreachable) {
 			return h.noteError(operand, err)
 		}
@@ -154,9 +160,21 @@ func (discardedWrites) Write(p []byte) (int, error) { return len(p), nil }
 func (discardedWrites) Close() error                { return nil }
 
 func (h *hostFiles) stat(ctx context.Context, name string, _ bool) (fs.FileInfo, error) {
+	if isComputed(name) {
+		return h.guessInfo(name)
+	}
 	name = path.Join("/", HostPaths(name))
 	i, err := h.Stat(ctx, name)
 	return fileInfo{i}, h.noteError(name, err)
+}
+
+// guessInfo answers a test of a computed path.
+func (h *hostFiles) guessInfo(name string) (fs.FileInfo, error) {
+	h.noteUnread(unreadPaths{testsComputed: true})
+	if h.guess.computedMode == 0 {
+		return nil, fs.ErrNotExist
+	}
+	return fileInfo{conn.Info{Path: name, Mode: h.guess.computedMode, Size: 1}}, nil
 }
 
 func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode) error {

@@ -46,10 +46,10 @@ func HostPaths(text string) string { return strings.ReplaceAll(text, sandboxRoot
 // Direct returns the chain of a process that no script starts.
 func Direct(p cmdline.Process) Chain { return Chain{Steps: []cmdline.Process{p}} }
 
-// Follow returns the chain that begins with a unit's command. program is the Stat of its first word. With failing,
-// the programs that the scripts run are assumed to fail. An error means that the host cannot be read.
-func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, program conn.Glance, failing bool) (Chain, error) {
-	t := follower{Chain: Direct(first), host: host, failing: failing}
+// Follow returns the chain that begins with a unit's command. program is the Stat of its first word.
+// An error means that the host cannot be read.
+func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, program conn.Glance, guess Guess) (Chain, error) {
+	t := follower{Chain: Direct(first), host: host, guess: guess}
 	if err := t.followScripts(ctx, program); err != nil {
 		return Chain{}, err
 	}
@@ -60,9 +60,9 @@ func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, progra
 // follower builds a Chain.
 type follower struct {
 	Chain
-	host    conn.Reader
-	failing bool // programs are assumed to fail instead of to succeed
-	unsure  int  // how many of the last steps are only the last program that a script has run
+	host   conn.Reader
+	guess  Guess
+	unsure int // how many of the last steps are only the last program that a script has run
 }
 
 // followScripts evaluates one script after the other until one starts another program.

@@ -13,11 +13,14 @@ import (
 type unreadPaths struct {
 	used    string // the shell itself reads or tests this path, which may change any setting
 	printed string // cat prints this file, so that only what depends on the output is unknown
+
+	testsComputed bool // the shell tests a computed path, and a Guess has given the answer
 }
 
 func (u *unreadPaths) add(later unreadPaths) {
 	u.used = cmp.Or(u.used, later.used)
 	u.printed = cmp.Or(u.printed, later.printed)
+	u.testsComputed = u.testsComputed || later.testsComputed
 }
 
 // WhyUnread returns why such a path leaves all settings unknown; "" if none does.
