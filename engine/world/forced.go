@@ -14,7 +14,7 @@ func Unforced(unit, by, unclear string) Check {
 		q.Help = "remove that setting, with systemd_dropin and state = \"absent\" if it is a drop-in that etcdplay wrote; to force a new cluster on purpose, use etcd2_force_new_cluster"
 	case unclear != "":
 		q.Text = fmt.Sprintf("cannot determine whether %s would force a new cluster: %s", unit, unclear)
-		q.Help = "correct that file, so that the settings of etcd can be read"
+		q.Help = "fix that cause, so that etcdplay can read the settings of etcd"
 	default:
 		q.Holds = true
 	}
