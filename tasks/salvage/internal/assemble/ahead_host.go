@@ -66,7 +66,10 @@ func (j *job) compareWithReplay(ctx context.Context, b *base) comparison {
 	if !hasRowsOfLaterSpans(b, witness, spans) {
 		unconfirmed = fmt.Sprintf("it has no row for a request that the WAL has after its hole at index %d", witness.base.span.Last()+1)
 	}
-	return comparison{differing: witness.listDiffering(b), unconfirmed: unconfirmed, isIndependent: witness.base.kind != FromDatabase}
+	return comparison{
+		differing: witness.listDiffering(b), unconfirmed: unconfirmed,
+		witnessed: witness.revision, isIndependent: witness.base.kind != FromDatabase,
+	}
 }
 
 // replayLastOf returns the replay of the last of these spans that continues a base; nil if none does, or if the

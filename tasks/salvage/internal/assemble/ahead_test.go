@@ -97,8 +97,6 @@ func TestDatabaseAhead(t *testing.T) {
 		w.must(w.root.UserChangePassword(w.t.Context(), "third", "new"))
 		w.root = w.server.connect(w.t, "root")
 	}
-	putLarge := func(w *writer) { w.putPlain("/large", strings.Repeat("l", 12000)) }
-	compactEarly := func(w *writer) { w.must(w.root.Compact(w.t.Context(), 3, clientv3.WithCompactPhysical())) }
 	const complete, partial = "complete", "partial"
 	for name, c := range map[string]aheadCase{
 		"sound":                     {later: steps{put}, want: complete},

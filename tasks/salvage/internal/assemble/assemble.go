@@ -8,7 +8,7 @@
 //   - The tree begins with the oldest row, has no hole up to the join, and no gap after the compaction (bases_host.go).
 //   - The entry of the WAL that follows the base is known by content, and not only by an index (join_host.go).
 //   - Neither a free page nor an earlier entry contradicts the base (audit_host.go).
-//   - No compaction has moved a large value just before the end of the WAL (moved_host.go).
+//   - No large value without a checksum was written or moved just before the end of the WAL, or later (unsettled_host.go).
 //   - The users and leases of that moment are known (buckets_host.go).
 //   - The WAL is unbroken from the join to the result, and the replay agrees with each surviving row (result_host.go).
 //   - A database that is ahead of the WAL is confirmed by a replay of that WAL (ahead_host.go).

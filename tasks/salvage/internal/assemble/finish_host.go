@@ -86,7 +86,7 @@ func (j *job) describePartial(r *result, report *Report) iter.Seq[pages.Row] {
 		last.span = j.wal.Spans[n-1]
 	}
 	a := j.audit(last)
-	maps.Copy(a.doubts, j.listMovedValues(r))
+	maps.Copy(a.doubts, j.listUnsettledValues(r))
 	maps.Copy(a.doubts, r.differing)
 	if m := r.remains; m != nil {
 		report.Lost = mergeRanges(append(report.Lost, m.listLost(r.base.revision)...))
@@ -194,8 +194,8 @@ func (j *job) listProblems(r *result) (problems []string) {
 	}
 	add(r.unconfirmed != "", "%s is ahead of the WAL, but %s", b.title, r.unconfirmed)
 	add(len(r.differing) > 0, "the replay and the surviving rows differ for %s", prose.Count(len(r.differing), "key"))
-	moved := len(j.listMovedValues(r))
-	add(moved > 0, "a recent compaction may have moved %s to other pages, and no checksum shows whether the disk has stored these pages", prose.Count(moved, "large value"))
+	unsettled := len(j.listUnsettledValues(r))
+	add(unsettled > 0, "a recent request or compaction may have written %s to new pages, and no checksum shows whether the disk has stored these pages", prose.Count(unsettled, "large value"))
 	add(!r.hasUsers && b.span.HasUsers(), "the users and roles are lost, so authentication is off in the snapshot, and writes that etcd had denied may have been applied")
 	add(r.leases.isUncertain, "the list of leases is lost, so it is not known whether some puts had succeeded")
 	// A client compacts at a revision that it has seen. One that no entry can lead to was a mistake.

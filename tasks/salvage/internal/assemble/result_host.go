@@ -34,7 +34,9 @@ type comparison struct {
 	differing doubts
 	// unconfirmed says why a database that is ahead of the WAL is not proven, apart from differing keys; usually "".
 	unconfirmed string
-	// isIndependent is set if the replay for such a database did not begin with that database, and so has checked the old rows too.
+	// witnessed is the revision that the replay for such a database has reached. Nothing has checked the later rows.
+	witnessed int64
+	// isIndependent is set if that replay did not begin with the database, and so has checked the old rows too.
 	isIndependent bool
 }
 

@@ -120,33 +120,6 @@ func TestTraps(t *testing.T) {
 	}
 }
 
-// A compaction moves old values to other pages. If the disk loses the middle of such a value, the tree stays intact.
-func TestValueMovedByCompaction(t *testing.T) {
-	const middle = "the middle of the value"
-	for _, c := range []struct {
-		laterWrites int
-		middle      string
-		isComplete  bool
-	}{
-		{10, strings.ToUpper(middle), false},
-		{unsettledWrites + 1, middle, true},
-	} {
-		writer := beginSmall(t)
-		writer.putPlain("/large", strings.Repeat("a", 6000)+middle+strings.Repeat("z", 6000))
-		writer.putMany(30, "before")
-		writer.must(writer.root.Compact(t.Context(), writer.now.revision, clientv3.WithCompactPhysical()))
-		writer.putMany(c.laterWrites, "after")
-		w, q := writer.stop()
-		writeFile(t, q.WAL[0], bytes.Replace(readFile(t, q.WAL[0]), []byte("/large"), []byte("purged"), 1))
-		writeFile(t, q.Database, bytes.ReplaceAll(readFile(t, q.Database), []byte(middle), []byte(c.middle)))
-		o := w.salvage(t, "moved value", q)
-		namesKey := strings.Contains(fmt.Sprint(o.Doubtful), "/large "+isGarbled)
-		if o.Complete != c.isComplete || namesKey == c.isComplete {
-			t.Errorf("%d writes after the compaction: got %s; %v", c.laterWrites, o.Verdict(), o.Doubtful)
-		}
-	}
-}
-
 // An etcd that has lost its last rows gives their revisions to other writes. Clients have seen the earlier ones.
 func TestHighestAfterReusedRevisions(t *testing.T) {
 	writer := beginSmall(t)

@@ -8,22 +8,27 @@ import "github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 // no times, so this is an estimate. A higher number would call more sound databases partial.
 const unsettledWrites = 64
 
-// listMovedValues returns the keys of a result whose values a compaction may have moved to pages that the disk has lost.
+// listUnsettledValues returns the keys of a result whose large values may be on pages that the disk has lost. Either the
+// WAL has lost the request that wrote such a value, or a recent compaction may have moved the value.
 // Such a doubt changes the verdict and not the base, because any other base has the same rows and is less complete.
-func (j *job) listMovedValues(r *result) doubts {
-	moved := doubts{}
-	hasUncheckedRows := r.base.kind == FromDatabase && !r.isIndependent
-	hasRecentCompaction := j.endsInCompaction() || j.mayHaveLostCompaction(r.base)
-	if !hasUncheckedRows || !hasRecentCompaction {
-		return moved
+func (j *job) listUnsettledValues(r *result) doubts {
+	unsettled := doubts{}
+	if r.base.kind != FromDatabase {
+		return unsettled
+	}
+	isAhead := r.base.index > r.base.span.Last()
+	mayHaveMoved := !r.isIndependent && (j.endsInCompaction() || j.mayHaveLostCompaction(r))
+	if !isAhead && !mayHaveMoved {
+		return unsettled
 	}
 	live := readLiveKeys(r.rows)
 	for row := range r.base.rows { // only these rows have their offsets in the damaged file
-		if mayBeTorn(row, j.wal) && live.get(row.Key).is(row) {
-			moved[string(row.Key)] = isGarbled
+		isRecent := mayHaveMoved || row.Revision > r.witnessed
+		if isRecent && mayBeTorn(row, j.wal) && live.get(row.Key).is(row) {
+			unsettled[string(row.Key)] = isGarbled
 		}
 	}
-	return moved
+	return unsettled
 }
 
 // endsInCompaction reports whether the last compaction may be among the writes that the disk has lost.
@@ -41,7 +46,9 @@ func (j *job) endsInCompaction() bool {
 	return hasCompaction && laterWrites <= unsettledWrites
 }
 
-// mayHaveLostCompaction reports whether a database is ahead of the WAL, and has a compaction that the WAL does not have.
-func (j *job) mayHaveLostCompaction(b *base) bool {
-	return b.index > b.span.Last() && j.file.Compacted > j.findLoggedCompaction()
+// mayHaveLostCompaction reports whether the member has written past the WAL's end, and its database has a compaction that
+// the WAL does not have.
+func (j *job) mayHaveLostCompaction(r *result) bool {
+	hasLostEnd := j.hasEntriesAfter(r.base.span) || j.file.Highest > r.revision
+	return hasLostEnd && j.file.Compacted > j.findLoggedCompaction()
 }
