@@ -23,6 +23,12 @@ func (f *fixture) raiseCorrupt(id string) {
 	f.Cluster.Alarms = []world.Alarm{{Member: id, Kind: world.Corrupt}}
 }
 
+func (f *fixture) damageLeader(id string) {
+	f.Cluster.Leader = id
+	f.Database.MemberID = id
+	f.Database.Damage = "a page is lost"
+}
+
 // storeDifference adds a backup that has found other data on this member than on the majority.
 func (f *fixture) storeDifference(id string) {
 	f.addBackup(30)
@@ -97,6 +103,68 @@ func TestChoiceOfSourceKeepsLostHosts(t *testing.T) {
 	}
 	if !slices.Equal(sources, []string{"snapshot_on=c", "snapshot_on=d"}) {
 		t.Errorf("got %v, want the members that serve an undamaged database", sources)
+	}
+}
+
+// TestOfferedSources: a person chooses among the voters whose data is not known to be wrong, and each command names the lost hosts.
+func TestOfferedSources(t *testing.T) {
+	for name, c := range map[string]struct {
+		members int
+		change  func(f *fixture)
+		want    []string // the first two variables of each restore
+	}{
+		"no majority, and a lost host": {
+			3,
+			func(f *fixture) {
+				f.stop(2)
+				f.Hosts[2] = &facts.Host{Name: "c", Why: noAnswer, Unread: facts.TimedOut}
+				f.Data = &etcd.Comparison{Missing: []string{"3"}}
+			},
+			[]string{"snapshot_on=a lost=c", "snapshot_on=b lost=c"},
+		},
+		"a damaged leader": {
+			3,
+			func(f *fixture) {
+				f.runOnCopy()
+				f.damageLeader("3")
+			},
+			[]string{"snapshot_on=a even_if_healthy=true"},
+		},
+		"a learner": {
+			4,
+			func(f *fixture) {
+				f.runOnCopy()
+				f.raiseCorrupt("")
+				f.Cluster.Members[3].Learner = true
+			},
+			[]string{"snapshot_on=a even_if_healthy=true", "snapshot_on=c even_if_healthy=true"},
+		},
+	} {
+		f := withData(c.members)
+		c.change(&f)
+		var got []string
+		for _, finding := range judge(f.Facts).Findings {
+			for _, r := range lists.Filter(finding.Remedies, func(r Remedy) bool { return r.Playbook == "restore-v3" }) {
+				got = lists.Union(got, []string{strings.Join(r.Vars[:2], " ")})
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// TestDamagedLeaderStopsRepair: a member that starts or joins may get a copy of the leader's database.
+func TestDamagedLeaderStopsRepair(t *testing.T) {
+	f := withData(3)
+	f.stop(1)
+	neverTried := func(Remedy) bool { return false }
+	if _, _, isChosen := judge(f.Facts).ChooseRemedy(neverTried); !isChosen {
+		t.Fatal("repair does not start the stopped member of a sound cluster")
+	}
+	f.damageLeader("3")
+	if _, next, isChosen := judge(f.Facts).ChooseRemedy(neverTried); isChosen {
+		t.Errorf("repair takes the step %q", next.Command)
 	}
 }
 

@@ -127,6 +127,7 @@ func Judge(f facts.Facts) *Diagnosis {
 		j.addPreparations(found)
 		j.leaveToManager(found)
 		j.leaveSharedMachine(found)
+		j.deferToSalvage(found)
 		j.noteNotRead(found)
 		j.Level = max(j.Level, found.Level)
 	}

@@ -1,6 +1,8 @@
 package diagnose
 
 import (
+	"slices"
+
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
@@ -41,6 +43,22 @@ func (j *judge) needsSalvage(m world.Member) bool {
 }
 
 func (j *judge) servesDamage() bool { return j.Database.Missing.Count > 0 || j.Database.Damage != "" }
+
+// isDamaged reports whether the reading of the leader's database, or a comparison, has found damage in the member's database.
+func (j *judge) isDamaged(m world.Member) bool {
+	if m.ID == j.Database.MemberID && j.servesDamage() {
+		return true
+	}
+	return j.Data != nil && j.Data.Damage[m.ID] != ""
+}
+
+// deferToSalvage leaves a finding's remedies to a person while the leader needs a salvage. A new or restarted member
+// may get a copy of the damaged database, and a compaction or defragmentation destroys pages that the salvage needs.
+func (j *judge) deferToSalvage(f *Finding) {
+	if slices.ContainsFunc(j.members, j.needsSalvage) {
+		f.Remedies = lists.Map(f.Remedies, Remedy.leaveToPerson)
+	}
+}
 
 // skipsWrites reports whether the member's raft index is below that of its database, so that it takes new writes for old ones.
 func (j *judge) skipsWrites(m world.Member) bool {

@@ -22,7 +22,7 @@ func (j *judge) chooseSnapshotHost() (host string, isKnown bool) {
 }
 
 func (j *judge) isUnfitForSnapshot(m world.Member) bool {
-	return j.mayHaveWrongData(m) || j.findCopy(m) != ""
+	return j.isDamaged(m) || j.mayHaveWrongData(m) || j.findCopy(m) != ""
 }
 
 // mayHaveWrongData reports whether a comparison of this check, of a backup or of etcd speaks against the member's data.
@@ -41,8 +41,8 @@ func (j *judge) offerEachSource(f *Finding, restore Remedy) {
 	f.require(NeedData)
 	for _, h := range j.Hosts {
 		m := j.ServingOn(h.Name)
-		isUsable := m != nil && (j.Data == nil || j.Data.Damage[m.ID] == "")
-		if isUsable {
+		isCompleteVoter := m != nil && !m.Learner && m.Lacks == 0
+		if isCompleteVoter && !j.isDamaged(*m) {
 			f.offer(restore.withSnapshotOn(h.Name))
 		}
 	}

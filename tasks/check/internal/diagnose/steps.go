@@ -137,7 +137,7 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 		r = j.remedyForJoin(s, host)
 	default:
 		r = j.remedyForNewCluster(s)
-		r.Lost = append(j.listLost(), j.listOmittedVoters()...)
+		r.Lost = j.listGivenUp()
 		r.JoinLater = j.listLaterJoins(s)
 	}
 	r.Host = host

@@ -1,6 +1,8 @@
 package diagnose
 
 import (
+	"slices"
+
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -11,22 +13,16 @@ import (
 
 // remedyForNewCluster is remedyFor for the actions that replace the whole cluster.
 func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
-	var vars []string
-	if lost := append(j.listLost(), j.listLaterJoins(s)...); len(lost) > 0 {
-		vars = append(vars, "lost="+listHosts(lost))
-	}
-	if omitted := j.listOmittedVoters(); len(omitted) > 0 {
-		vars = append(vars, "lost_members="+listHosts(omitted))
-	}
+	vars := j.nameAbsent(j.listLaterJoins(s))
 	source := s.On[0].Source
 	switch {
 	case s.Action == recovery.Force:
 		return j.forceNewCluster(s.On[0], vars)
 	case s.Action == recovery.Rebuild:
 		if host, _ := j.chooseSnapshotHost(); host != "" {
-			vars = append(vars, "snapshot_on="+host)
+			return j.restorePresent("snapshot_on=" + host)
 		}
-		return j.restorePresent(vars...)
+		return j.restorePresent()
 	case j.HasQuorum() && s.Action == recovery.Restore:
 		source.Latest = "" // a timer may back up the live cluster at any moment
 		return j.newRestore(LosesWritesSinceRollback, source, append(vars, "even_if_healthy=true")...)
@@ -59,6 +55,20 @@ func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 	return vars
 }
 
+// nameAbsent returns the variables that leave the lost hosts, the voters without a host, and joinLater out of a new cluster.
+func (j *judge) nameAbsent(joinLater []string) (vars []string) {
+	if lost := append(j.listLost(), joinLater...); len(lost) > 0 {
+		vars = append(vars, "lost="+listHosts(lost))
+	}
+	if omitted := j.listOmittedVoters(); len(omitted) > 0 {
+		vars = append(vars, "lost_members="+listHosts(omitted))
+	}
+	return vars
+}
+
+// listGivenUp returns the hosts and voters of nameAbsent that must never come back.
+func (j *judge) listGivenUp() []string { return append(j.listLost(), j.listOmittedVoters()...) }
+
 // listLost returns the hosts that a new cluster would have to do without.
 func (j *judge) listLost() []string {
 	return hostsOn(lists.Filter(j.state.Machines, (*recovery.Machine).MayBeLost))
@@ -82,7 +92,10 @@ func (j *judge) listLaterJoins(s recovery.Step) []string {
 
 // restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.
 func (j *judge) restorePresent(vars ...string) Remedy {
-	return j.newRecovery(LosesWritesSinceSnapshot, "restore-v3", append(vars, "even_if_healthy=true")...)
+	vars = slices.Concat(j.nameAbsent(nil), vars, []string{"even_if_healthy=true"})
+	r := j.newRecovery(LosesWritesSinceSnapshot, "restore-v3", vars...)
+	r.Lost = j.listGivenUp()
+	return r
 }
 
 // newRestore is newRemedy for the restore of a source. See newRecovery.
