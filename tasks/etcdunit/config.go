@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/spelling"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/unitfiles"
 )
 
 // readConfig reads a configuration file. A script may create it at each start from the
@@ -64,14 +65,20 @@ func (s *Start) absolutePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
-	work := cmp.Or(s.chain.Dir, strings.TrimPrefix(s.unit.Last("WorkingDirectory").Value, "-"))
+	work := cmp.Or(s.chain.Dir, findWorkingDirectory(s.unit))
 	if s.process != nil {
-		work = cmp.Or(s.process.Dir, "/"+cmdline.Unknown)
+		work = cmp.Or(s.process.Dir, cmdline.Unknown)
 	}
-	if !path.IsAbs(work) {
-		work = "/"
+	return path.Join("/", work, name)
+}
+
+// findWorkingDirectory returns the directory in which systemd runs a unit's command.
+func findWorkingDirectory(unit unitfiles.Unit) string {
+	dir := strings.TrimPrefix(unit.Last("WorkingDirectory").Value, "-")
+	if !path.IsAbs(dir) {
+		return "/"
 	}
-	return path.Join(work, name)
+	return dir
 }
 
 // parseConfig returns the settings in a configuration file by their flags. As for etcd, the

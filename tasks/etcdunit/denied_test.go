@@ -20,6 +20,10 @@ func describeDenial(path string) string {
 	return "a start script uses " + path + `, which the SSH user is not allowed to read without become = "sudo"`
 }
 
+func describeComputed(path string) string {
+	return "a start script reads " + path + ", but etcdplay can follow only a path that needs no output of a command"
+}
+
 // deniedHost is a host on which each access to a file in secretDir fails with err.
 type deniedHost struct {
 	host
@@ -66,7 +70,6 @@ func readWithSecret(t *testing.T, begin string, err error) (etcdunit.Start, erro
 
 // TestUnreadFileLeavesSettingsUnknown: the unit may be able to read a file that etcdplay may not read or cannot find.
 func TestUnreadFileLeavesSettingsUnknown(t *testing.T) {
-	const computed = "a start script reads a file whose path depends on the output of a command"
 	denied := describeDenial(secretFile)
 	for begin, want := range map[string]string{
 		`set -a; . /etc/secret/env`:                             denied,
@@ -75,14 +78,14 @@ func TestUnreadFileLeavesSettingsUnknown(t *testing.T) {
 		`[ -f /etc/secret/env ] && set -- --data-dir=/srv/etcd`: denied,
 		`for f in /etc/secret/*; do set -- --data-dir=$f; done`: describeDenial(secretDir),
 
-		`set -e; . "/etc/$(hostname).env"; set -- --data-dir="${DIR:-/srv/default}"`: computed,
-		`while read -r line; do export "$line"; done <"/etc/$(hostname).env"`:        computed,
-		`set -- --data-dir="$(<"$(find-bin)/../etc/dir")"`:                           computed,
-		`set -- --data-dir="$(cat <"$(find-etc)/dir")/x"`:                            computed,
-		`F=/etc/$(hostname).env; [ -f "$F" ] && . "$F"`:                              computed,
-		`D=/etc/$(hostname); if [ -d "$D" ]; then . "$D/env"; fi`:                    computed,
-		`for f in /etc/$(hostname)/*; do [ -r "$f" ] && . "$f"; done`:                computed,
-		`cd "$(find-etc)"; . ./dir`:                                                  computed,
+		`set -e; . "/etc/$(hostname).env"; set -- --data-dir="${DIR:-/srv/default}"`: describeComputed("/etc/$(…).env"),
+		`while read -r line; do export "$line"; done <"/etc/$(hostname).env"`:        describeComputed("/etc/$(…).env"),
+		`set -- --data-dir="$(<"$(find-bin)/../etc/dir")"`:                           describeComputed("$(…)/../etc/dir"),
+		`set -- --data-dir="$(cat <"$(find-etc)/dir")/x"`:                            describeComputed("$(…)/dir"),
+		`F=/etc/$(hostname).env; [ -f "$F" ] && . "$F"`:                              describeComputed("/etc/$(…).env"),
+		`D=/etc/$(hostname); if [ -d "$D" ]; then . "$D/env"; fi`:                    describeComputed("/etc/$(…)/env"),
+		`for f in /etc/$(hostname)/*; do [ -r "$f" ] && . "$f"; done`:                describeComputed("/etc/$(…)/*"),
+		`cd "$(find-etc)"; . ./dir`:                                                  describeComputed("/$(…)/dir"),
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil {
@@ -111,7 +114,7 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 		`set -- --data-dir="$(<"$(readlink -f /etc)/dir")"`:          "/srv/etcd",
 		`cd /etc; set -- --data-dir="$(realpath dir)"`:               "/etc/dir",
 		`set -- --data-dir="$(realpath /etc/secret/env)"`:            "",
-		`set -- --data-dir="$(realpath /etc/link/..)"`:               "",
+		`cd /etc/secret; set -- --data-dir="$(pwd -P)"`:              "/etc/secret",
 		`. /etc/missing`: "/var/lib/etcd",
 
 		`[ -f "/etc/$(hostname)" ] && set -- --data-dir=/srv/etcd`:     "",
@@ -135,11 +138,12 @@ func TestUnreadFileHidesOnlyWhatDependsOnIt(t *testing.T) {
 // TestExportedOutputMayAddSettings: output counts also if the script keeps it in a variable first.
 func TestExportedOutputMayAddSettings(t *testing.T) {
 	for begin, showsAll := range map[string]bool{
-		`export $(cat /etc/secret/env)`:          false,
-		`V=$(cat /etc/secret/env); export $V`:    false,
-		`V=$(print-settings); eval "${V}"`:       false,
-		`V=ETCD_NAME=a; export $V`:               true,
-		`V=$(cat /etc/secret/env); export PW=$V`: true,
+		`export $(cat /etc/secret/env)`:                                        false,
+		`V=$(cat /etc/secret/env); export $V`:                                  false,
+		`V=$(print-settings); eval "${V}"`:                                     false,
+		`while read -r line; do export "$line"; done < <(cat /etc/secret/env)`: false,
+		`V=ETCD_NAME=a; export $V`:                                             true,
+		`V=$(cat /etc/secret/env); export PW=$V`:                               true,
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if err != nil || s.ShowsAll() != showsAll {
@@ -163,6 +167,19 @@ func TestDeniedFileMayForceNewCluster(t *testing.T) {
 		}
 		if by, why := s.ForcesNewCluster(); by != "" || why != describeDenial(secretFile) {
 			t.Errorf("%s: force-new-cluster is %q, because %q", begin, by, why)
+		}
+	}
+}
+
+func TestComputedFileMayForceNewCluster(t *testing.T) {
+	for _, begin := range []string{
+		`export $(cat "/etc/$(hostname).env")`,
+		`exec env $(cat "/etc/$(hostname).env") /usr/bin/etcd`,
+		`while read -r line; do export "$line"; done < <(cat "/etc/$(hostname).env")`,
+	} {
+		s, err := readWithSecret(t, begin, fs.ErrPermission)
+		if by, why := s.ForcesNewCluster(); err != nil || by != "" || why != describeComputed("/etc/$(…).env") {
+			t.Errorf("%s: force-new-cluster is %q, because %q (%v)", begin, by, why, err)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 
 // startOf follows the command of a unit to etcd. program and guess are as for script.Follow.
 func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program conn.Glance, files unitfiles.Unit, guess script.Guess) (Start, error) {
-	t, err := script.Follow(ctx, r, unit, program, guess)
+	t, err := script.Follow(ctx, r, unit, findWorkingDirectory(files), program, guess)
 	if err != nil {
 		return Start{}, err
 	}

@@ -27,7 +27,7 @@ func TestForcingOnAnyWay(t *testing.T) {
 		`if (( $(id -u) == 1 )); then F=/etc/force; . "$F"; fi`:                        "/etc/force" + output,
 		`HERE=$(dirname "$(readlink -f "$0")"); . "$HERE/force"`:                       sure,
 		`HERE=$(dirname "$(command -v start)"); [ "$(id -u)" = 0 ] && . "$HERE/force"`: "/usr/local/bin/force" + output,
-		`HERE=$(dirname "$(which start)"); . "$HERE/force"`:                            "a file whose path depends on the output of a command",
+		`HERE=$(dirname "$(which start)"); . "$HERE/force"`:                            describeComputed("$(…)/force"),
 		`ip a | while read -r l; do [ "$l" = a ] && etcd --force-new-cluster; done`:    wrapper + output,
 		`. /etc/root-only`:                                                                 "/etc/root-only" + output,
 		`export $(grep -v '^#' /etc/force | xargs)`:                                        "/etc/force" + output,

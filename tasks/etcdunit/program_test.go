@@ -3,6 +3,7 @@ package etcdunit_test
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -41,24 +42,59 @@ func TestScriptIsNotAsked(t *testing.T) {
 	}
 }
 
-// TestScriptFindsItsFiles has a start script behind a link, which reads the file beside the script's real directory.
+// TestScriptFindsItsFiles compares the data directory with the one that bash gives to etcd. The unit starts the script through
+// a link to the directory opt/bin, and has the working directory opt.
 func TestScriptFindsItsFiles(t *testing.T) {
-	const script = `#!/bin/sh
-. "$(dirname "$(readlink -f "$0")")/../env"
-exec /no/bin/etcd --data-dir="$DIR"
-`
-	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "current")
-	here, err := local.Dial("here")
-	err = errors.Join(err,
-		os.Mkdir(filepath.Join(dir, "bin"), 0o700),
-		os.WriteFile(filepath.Join(dir, "bin/start"), []byte(script), 0o700),
-		os.WriteFile(filepath.Join(dir, "env"), []byte("DIR=/srv/etcd\n"), 0o600),
-		os.Symlink(filepath.Join(dir, "bin"), link))
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := etcdunit.Read(t.Context(), here, conn.Unit{LoadState: "loaded", ExecStart: [][]string{{link + "/start"}}})
-	if dataDir, why := s.DataDir(); err != nil || dataDir.Value != "/srv/etcd" {
-		t.Errorf("the data directory is %q (%q, %v)", dataDir.Value, why, err)
+	for _, begin := range []string{
+		`. "$(dirname "$(readlink -f "$0")")/../env"`,
+		`. "$(dirname -- "$(readlink -e -- "$0")")/../env"`,
+		`. "$(realpath "$(dirname "$0")/..")/env"`,
+		`. "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../env"`,
+		`. "${BASH_SOURCE%/*}/env"`,
+		`. lib/common; . "${BASH_SOURCE[0]%/*}/env"`,
+		`. lib/common`,
+		`. "$(cd -- "$(dirname -- "$0")" && pwd)/env"`,
+		`cd "$(dirname -- "$0")" || exit 1; . ./env`,
+		`. ./env`,
+		`cd -P "$(dirname "$0")/.."; . ./env`,
+		`DIR=$(cd "$(dirname "$0")" && pwd -P)/data`,
+		`[ -d ../current ] && . ../current/env`,
+		`cd lib; exec "$PWD/next"`,
+		`DIR=$(realpath data)`,
+		`DIR=$(readlink -f .)/data`,
+		`DIR=$PWD/data`,
+		`DIR=$(readlink -f "$UNSET" || echo /srv/unset)`,
+	} {
+		dir := t.TempDir()
+		start := "exec " + dir + `/etcd --data-dir="${DIR:-/srv/default}"`
+		for name, text := range map[string]string{
+			"etcd.service":   "[Service]\nWorkingDirectory=" + dir + "/opt\n",
+			"etcd":           "#!/bin/sh\nprintf %s \"$1\"",
+			"opt/bin/start":  "#!/bin/bash\n" + begin + "\n" + start,
+			"opt/bin/env":    "DIR=/srv/bin",
+			"opt/env":        "DIR=/srv/opt",
+			"opt/lib/env":    "DIR=/srv/lib",
+			"opt/lib/common": `. "$(dirname "${BASH_SOURCE[0]}")/env"`,
+			"opt/lib/next":   "#!/bin/sh\n. ./env\n" + start,
+		} {
+			file := filepath.Join(dir, name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o700)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.Symlink(dir+"/opt/bin", dir+"/current"); err != nil {
+			t.Fatal(err)
+		}
+		bash := exec.CommandContext(t.Context(), dir+"/current/start")
+		bash.Dir = dir + "/opt"
+		want, runErr := bash.Output()
+		here, err := local.Dial("here")
+		if err := errors.Join(runErr, err, os.Remove(dir+"/etcd")); err != nil { // else etcd would count as one more script
+			t.Fatal(err)
+		}
+		s, err := etcdunit.Read(t.Context(), here, conn.Unit{LoadState: "loaded", FragmentPath: dir + "/etcd.service", ExecStart: [][]string{bash.Args}})
+		if got, why := s.DataDir(); err != nil || "--data-dir="+got.Value != string(want) {
+			t.Errorf("%s: got %q (%q, %v), want %s", begin, got.Value, why, err, want)
+		}
 	}
 }

@@ -19,7 +19,7 @@ type Chain struct {
 	opened   []source.File     // the files that they have read
 	Binaries []string          // programs that are too large for a script, and no links
 	code     string            // of the scripts, without comments
-	Dir      string            // to which a script has changed before it starts etcd; "" if to none
+	Dir      string            // the working directory of the last step; "" for a Direct chain
 	Broken   string            // why a script could not be evaluated; "" if all were
 	unreadPaths
 }
@@ -47,7 +47,8 @@ var makesVariables = lazyregexp.New(`(?:^|[\s;(])(?:export|eval|source|\.) +"?(?
 func (t Chain) TakesOutput() bool {
 	return slices.ContainsFunc(makesVariables.FindAllStringSubmatch(t.code, -1), func(match []string) bool {
 		variable := match[1]
-		return variable == "" || strings.Contains(t.values[variable], cmdline.Unknown)
+		mayHaveOutput := t.printed != "" || strings.Contains(t.values[variable], cmdline.Unknown) // a loop leaves only its last value
+		return variable == "" || mayHaveOutput
 	})
 }
 

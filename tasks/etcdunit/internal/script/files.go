@@ -1,7 +1,6 @@
 package script
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -26,11 +25,12 @@ const unknownText = cmdline.Unknown + "\n"
 // hostFiles gives a script read-only access to the files of a host.
 type hostFiles struct {
 	conn.Reader
-	guess  Guess
-	mu     sync.Mutex
-	err    error // of the host, not of a file
-	unread unreadPaths
-	opened []source.File
+	guess   Guess
+	sources *sourceVariables
+	mu      sync.Mutex
+	err     error // of the host, not of a file
+	unread  unreadPaths
+	opened  []source.File
 }
 
 // readFile reads a file, and keeps its text.
@@ -85,6 +85,7 @@ func (h *hostFiles) noteError(name string, err error) error {
 }
 
 func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
+	asWritten := name
 	isWritten := flag&(os.O_WRONLY|os.O_RDWR) != 0
 	name = resolvePath(ctx, name)
 	if isWritten || name == os.DevNull {
@@ -99,7 +100,7 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 		// Any other type of error ends the script, but a shell goes on after a file that it cannot open.
 		return nil, &fs.PathError{Op: "open", Path: name, Err: h.noteError(name, err)}
 	}
-	return discardedWrites{bytes.NewReader(content)}, nil
+	return discardedWrites{strings.NewReader(h.sources.rename(asWritten, string(content)))}, nil
 }
 
 // printFiles does what cat does. The output is unknown for an option, a computed path, or a file that etcdplay may not read.
@@ -122,7 +123,11 @@ func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error)
 // readOperand reads the file that an argument of cat names.
 func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, error) {
 	name := resolvePath(ctx, operand)
-	if strings.HasPrefix(operand, "-") || isComputed(name) {
+	if strings.HasPrefix(operand, "-") {
+		return nil, errors.ErrUnsupported
+	}
+	if isComputed(name) {
+		h.noteUnread(unreadPaths{printed: name})
 		return nil, errors.ErrUnsupported
 	}
 	if name == os.DevNull {
@@ -135,37 +140,31 @@ func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, er
 	return content, err
 }
 
-// printRealPath does what readlink -f does, with which scripts find the files beside them.
-func (h *hostFiles) printRealPath(ctx context.Context, operand string) error {
-	output := unknownText
-	name := resolvePath(ctx, operand)
-	isPlain := !isComputed(name) && !strings.HasPrefix(operand, "-") && !strings.Contains(operand, "..") // .. may follow a link
-	if isPlain {
-		resolved, err := conn.Resolve(ctx, h.Reader, name)
-		if errors.Is(err, conn.ErrUnreachable) {
-			return h.noteError(operand, err)
-		}
-		if err == nil {
-			output = resolved + "\n"
-		}
-	}
-	_, _ = io.WriteString(interp.HandlerCtx(ctx).Stdout, output) // it writes to memory and cannot fail
-	return nil
-}
-
 // discardedWrites is a file that discards what is written to it.
 type discardedWrites struct{ io.Reader }
 
 func (discardedWrites) Write(p []byte) (int, error) { return len(p), nil }
 func (discardedWrites) Close() error                { return nil }
 
-func (h *hostFiles) stat(ctx context.Context, name string, _ bool) (fs.FileInfo, error) {
+func (h *hostFiles) stat(ctx context.Context, name string, followsLinks bool) (fs.FileInfo, error) {
 	if isComputed(name) {
 		return h.guessInfo(name)
 	}
 	name = path.Join("/", HostPaths(name))
 	i, err := h.Stat(ctx, name)
+	if err == nil && followsLinks && i.IsLink() {
+		i, err = h.statTarget(ctx, name)
+	}
 	return fileInfo{i}, h.noteError(name, err)
+}
+
+// statTarget describes what a link leads to. Unlike conn.Follow, a shell follows the links of any owner.
+func (h *hostFiles) statTarget(ctx context.Context, link string) (conn.Info, error) {
+	target, err := conn.Resolve(ctx, h.Reader, link)
+	if err != nil {
+		return conn.Info{}, err
+	}
+	return h.Stat(ctx, target)
 }
 
 // guessInfo answers a test of a computed path.

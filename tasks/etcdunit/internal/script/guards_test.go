@@ -41,7 +41,7 @@ func follow(t *testing.T, script string) (end cmdline.Process, broken string) {
 	}}
 	program := conn.Glance{What: conn.Stat, Path: wrapper}
 	conn.LookAt(t.Context(), h, &program)
-	chain, err := Follow(t.Context(), h, cmdline.Process{Argv: []string{wrapper, "--force-new-cluster"}}, program, Guess{})
+	chain, err := Follow(t.Context(), h, cmdline.Process{Argv: []string{wrapper, "--force-new-cluster"}}, "/", program, Guess{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	var mu sync.Mutex // a pipe runs several programs at once
 	var last *cmdline.Process
 	etcd, replaces, commands := false, false, 0
-	h := hostFiles{Reader: t.host, guess: t.guess}
+	h := hostFiles{Reader: t.host, guess: t.guess, sources: &t.sources}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
 		p := cmdline.Process{Argv: lists.Map(argv, HostPaths), Env: map[string]string{}}
@@ -46,21 +46,17 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 			return errStarted
 		}
 		last = &p
+		t.Dir = HostPaths(shell.Dir)
 		switch name := path.Base(argv[0]); {
 		case p.StartsEtcd() && !slices.Contains(argv, "--version"):
 			etcd = true
-			if shell.Dir != "/" {
-				t.Dir = HostPaths(shell.Dir)
-			}
 			return errStarted
-		case name == "dirname" && len(argv) == 2 && !isComputed(argv[1]):
-			_, _ = io.WriteString(shell.Stdout, path.Dir(argv[1])+"\n")
+		case printsPath(argv):
+			return h.printPath(ctx, argv)
 		case (name == "env" || name == "printenv") && len(argv) == 1:
 			_, _ = io.WriteString(shell.Stdout, listVariables(p.Env))
 		case name == "cat" && len(argv) > 1:
 			return h.printFiles(ctx, argv[1:])
-		case name == "realpath" && len(argv) == 2, name == "readlink" && len(argv) == 3 && argv[1] == "-f":
-			return h.printRealPath(ctx, argv[len(argv)-1])
 		default:
 			_, _ = io.WriteString(shell.Stdout, unknownText)
 			if t.guess.ProgramsFail {
@@ -80,6 +76,10 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 			cancel() // an error does not end a loop
 		case argv[0] == "exec" && len(argv) > 1:
 			replaces = true
+		case argv[0] == "cd":
+			return h.rewriteChangeDir(ctx, argv)
+		case slices.Equal(argv, []string{"pwd", "-P"}): // the builtin would resolve the links of this machine
+			return []string{"realpath", "."}, nil
 		case argv[0] == guardMark && (last == nil || last.MayRunEtcd()):
 			return argv[1:], nil // no unknown output has led here, or the script has done its work
 		case slices.Contains([]string{guardMark, "ulimit", "umask", "disown"}, argv[0]): // these builtins may fail only in the interpreter
@@ -93,7 +93,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	}
 	list = append(list, "SANDBOX_ROOT="+sandboxRoot) // the last value counts; a script before has passed on ""
 	shell, err := interp.New(
-		interp.Dir("/"), interp.Env(expand.ListEnviron(list...)), interp.Params(append([]string{"--"}, args...)...),
+		interp.Dir("/"), interp.Env(environment{expand.ListEnviron(list...), &t.sources}), interp.Params(append([]string{"--"}, args...)...),
 		interp.StdIO(nil, io.Discard, io.Discard), interp.CallHandler(call), interp.OpenHandler(h.open),
 		interp.StatHandler(h.stat), interp.ReadDirHandler2(h.readDir), interp.AccessHandler(h.access),
 		interp.ExecHandlers(func(interp.ExecHandlerFunc) interp.ExecHandlerFunc { return start }),
@@ -101,7 +101,8 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	if err != nil {
 		return nil, false, err
 	}
-	_ = shell.Run(run, file) // the script's exit code does not matter, only what it starts
+	shell.Dir = path.Join("/", t.Dir) // interp.Dir accepts only a directory of this machine
+	_ = shell.Run(run, file)          // the script's exit code does not matter, only what it starts
 	mu.Lock()
 	defer mu.Unlock()
 	t.opened = append(t.opened, h.opened...)

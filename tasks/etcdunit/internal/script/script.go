@@ -46,10 +46,11 @@ func HostPaths(text string) string { return strings.ReplaceAll(text, sandboxRoot
 // Direct returns the chain of a process that no script starts.
 func Direct(p cmdline.Process) Chain { return Chain{Steps: []cmdline.Process{p}} }
 
-// Follow returns the chain that begins with a unit's command. program is the Stat of its first word.
+// Follow returns the chain that begins with a unit's command in the directory dir. program is the Stat of its first word.
 // An error means that the host cannot be read.
-func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, program conn.Glance, guess Guess) (Chain, error) {
+func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, dir string, program conn.Glance, guess Guess) (Chain, error) {
 	t := follower{Chain: Direct(first), host: host, guess: guess}
+	t.Dir = dir
 	if err := t.followScripts(ctx, program); err != nil {
 		return Chain{}, err
 	}
@@ -60,9 +61,10 @@ func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, progra
 // follower builds a Chain.
 type follower struct {
 	Chain
-	host   conn.Reader
-	guess  Guess
-	unsure int // how many of the last steps are only the last program that a script has run
+	host    conn.Reader
+	guess   Guess
+	sources sourceVariables
+	unsure  int // how many of the last steps are only the last program that a script has run
 }
 
 // followScripts evaluates one script after the other until one starts another program.
@@ -80,7 +82,7 @@ func (t *follower) followScripts(ctx context.Context, info conn.Glance) error {
 			return err
 		}
 		t.Scripts = append(t.Scripts, source.File{Path: name, Text: text})
-		file, err := syntax.NewParser().Parse(strings.NewReader(text), name)
+		file, err := syntax.NewParser().Parse(strings.NewReader(t.sources.rename(name, text)), name)
 		if err != nil {
 			t.code, t.Broken = t.code+text, err.Error()
 			return nil

@@ -32,7 +32,8 @@ func describeUnread(path string) string {
 	case path == "":
 		return ""
 	case isComputed(path):
-		return "a start script reads a file whose path depends on the output of a command"
+		shown := strings.ReplaceAll(HostPaths(path), cmdline.Unknown, "$(…)")
+		return fmt.Sprintf("a start script reads %s, but etcdplay can follow only a path that needs no output of a command", shown)
 	}
 	return fmt.Sprintf(`a start script uses %s, which the SSH user is not allowed to read without become = "sudo"`, path)
 }
