@@ -46,9 +46,16 @@ func (j *job) endsInCompaction() bool {
 	return hasCompaction && laterWrites <= unsettledWrites
 }
 
-// mayHaveLostCompaction reports whether the member has written past the WAL's end, and its database has a compaction that
-// the WAL does not have.
+// mayHaveLostCompaction reports whether the WAL has lost its end, and the database has a compaction that may have been
+// in that end. An entry of the WAL, or a root from before its end, shows that a compaction came earlier.
 func (j *job) mayHaveLostCompaction(r *result) bool {
-	hasLostEnd := j.hasEntriesAfter(r.base.span) || j.file.Highest > r.revision
-	return hasLostEnd && j.file.Compacted > j.findLoggedCompaction()
+	span := r.base.span
+	hasLostEnd := j.hasEntriesAfter(span) || j.file.Highest > r.revision
+	earlier := j.findLoggedCompaction()
+	for _, root := range j.file.Roots {
+		if root.Index <= span.Last() {
+			earlier = max(earlier, root.Compacted)
+		}
+	}
+	return hasLostEnd && j.file.Compacted > earlier
 }

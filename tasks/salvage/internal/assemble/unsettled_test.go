@@ -109,3 +109,29 @@ func TestLostCompactionInDamagedDatabase(t *testing.T) {
 		}
 	}
 }
+
+// A torn end of the WAL is usual after a power cut, and says nothing against a compaction that is older than the WAL.
+func TestCompactionBeforeTheWAL(t *testing.T) {
+	writer := beginSmall(t)
+	putLarge(writer)
+	writer.putMany(5, "before")
+	compactEarly(writer)
+	neverHolds := clientv3.Compare(clientv3.Value("/missing"), "=", strings.Repeat("p", 1<<20))
+	for range 66 { // a WAL file has 64 MB
+		writer.must(writer.root.Txn(t.Context()).If(neverHolds).Then(clientv3.OpPut("/missing", "")).Commit())
+	}
+	for i := range 200 {
+		writer.putPlain(fmt.Sprint("/after/", i), fmt.Sprint("value ", i))
+	}
+	writer.save()
+	w, q := writer.stopWithWholeWAL()
+	w.isWALCut = true
+	q.WAL = q.WAL[1:]
+	wal := readFile(t, q.WAL[0])
+	end := (len(bytes.TrimRight(wal, "\x00")) + 7) &^ 7 // records are aligned to 8 bytes
+	copy(wal[end:], "\x40\x00\x00\x00\x00\x00\x00\x00half of a record")
+	writeFile(t, q.WAL[0], wal)
+	if o := w.salvage(t, "torn end", q); !o.Complete {
+		t.Errorf("got %s; %v", o.Verdict(), o.Problems)
+	}
+}
