@@ -23,6 +23,11 @@ func (f *fixture) raiseCorrupt(id string) {
 	f.Cluster.Alarms = []world.Alarm{{Member: id, Kind: world.Corrupt}}
 }
 
+func (f *fixture) silenceHost(i int) {
+	f.stop(i)
+	f.Hosts[i] = &facts.Host{Name: f.Hosts[i].Name, Why: noAnswer, Unread: facts.TimedOut}
+}
+
 func (f *fixture) damageLeader(id string) {
 	f.Cluster.Leader = id
 	f.Database.MemberID = id
@@ -88,8 +93,7 @@ func TestRebuildTakesNoSuspectedData(t *testing.T) {
 func TestChoiceOfSourceKeepsLostHosts(t *testing.T) {
 	f := withData(5)
 	f.runOnCopy()
-	f.stop(4)
-	f.Hosts[4] = &facts.Host{Name: "e", Why: noAnswer, Unread: facts.TimedOut}
+	f.silenceHost(4)
 	f.raiseCorrupt("")
 	f.Data = &etcd.Comparison{Missing: []string{"2", "5"}, Different: []string{"1"}, Damage: map[string]string{"1": "a page is damaged"}}
 	var sources []string
@@ -116,19 +120,18 @@ func TestOfferedSources(t *testing.T) {
 		"no majority, and a lost host": {
 			3,
 			func(f *fixture) {
-				f.stop(2)
-				f.Hosts[2] = &facts.Host{Name: "c", Why: noAnswer, Unread: facts.TimedOut}
+				f.silenceHost(2)
 				f.Data = &etcd.Comparison{Missing: []string{"3"}}
 			},
 			[]string{"snapshot_on=a lost=c", "snapshot_on=b lost=c"},
 		},
-		"a damaged leader": {
+		"a damaged leader, and no majority": {
 			3,
 			func(f *fixture) {
-				f.runOnCopy()
 				f.damageLeader("3")
+				f.Data = &etcd.Comparison{}
 			},
-			[]string{"snapshot_on=a even_if_healthy=true"},
+			[]string{"snapshot_on=a even_if_healthy=true", "snapshot_on=b even_if_healthy=true"},
 		},
 		"a learner": {
 			4,
@@ -156,15 +159,27 @@ func TestOfferedSources(t *testing.T) {
 
 // TestDamagedLeaderStopsRepair: a member that starts or joins may get a copy of the leader's database.
 func TestDamagedLeaderStopsRepair(t *testing.T) {
-	f := withData(3)
-	f.stop(1)
-	neverTried := func(Remedy) bool { return false }
-	if _, _, isChosen := judge(f.Facts).ChooseRemedy(neverTried); !isChosen {
-		t.Fatal("repair does not start the stopped member of a sound cluster")
-	}
-	f.damageLeader("3")
-	if _, next, isChosen := judge(f.Facts).ChooseRemedy(neverTried); isChosen {
-		t.Errorf("repair takes the step %q", next.Command)
+	for name, c := range map[string]struct {
+		change func(f *fixture)
+		hosts  string // to stop
+	}{
+		"a stopped member":           {func(f *fixture) { f.stop(1) }, "a,b,c"},
+		"a copy of another's data":   {(*fixture).runOnCopy, "a,b,c"},
+		"a member that has the keys": {func(f *fixture) { f.Data = &etcd.Comparison{Different: []string{"1"}} }, "a,b,c"},
+		"a lost host":                {func(f *fixture) { f.silenceHost(1) }, "a,c"},
+	} {
+		f := withData(3)
+		c.change(&f)
+		f.damageLeader("3")
+		r := judge(f.Facts)
+		if _, next, isChosen := r.ChooseRemedy(func(Remedy) bool { return false }); isChosen {
+			t.Errorf("%s: repair takes the step %q", name, next.Command)
+		}
+		got := lists.FlatMap(r.Findings, func(f Finding) []string { return f.Commands })
+		got = lists.Filter(got, func(command string) bool { return strings.HasPrefix(command, "etcdplay run") })
+		if want := "etcdplay run stop-member --var hosts=" + c.hosts + " --var allow_downtime=true"; !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: got the commands %q, want only %q", name, got, want)
+		}
 	}
 }
 

@@ -40,6 +40,7 @@ const (
 	ReconnectHost // Hosts
 	ResumeStop    // RunID
 	AwaitRun      // RunID; another finding has the command
+	AwaitSalvage
 	AbortOutdatedRun
 	StartMember
 	StartMasked

@@ -8,7 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
 )
 
-// judgeDatabase is for what the leader's own database shows. If other members have other data, their comparison decides.
+// judgeDatabase is for what the leader's own database shows. If the majority may have other data, the comparison decides.
 func (j *judge) judgeDatabase() {
 	d := j.Database
 	m := j.memberWith(d.MemberID)
@@ -27,7 +27,7 @@ func (j *judge) judgeDatabase() {
 // judgeServedDamage leaves it to a person when the cluster stops. No playbook stops an etcd that another tool runs.
 func (j *judge) judgeServedDamage(m world.Member) {
 	f := j.add(Critical, "database-damaged", j.LabelOf(m), ServesDamage{}).require(NeedData)
-	hosts := lists.Without(lists.Map(j.members, j.hostOf), "")
+	hosts := lists.Without(lists.Map(j.members, j.hostOf), append(j.listLost(), "")...)
 	if len(hosts) == 0 || j.ManagedHost().IsObserved() {
 		return
 	}
@@ -38,8 +38,15 @@ func (j *judge) judgeServedDamage(m world.Member) {
 // needsSalvage reports whether the member serves a damaged database, and no other member is known to have better data.
 // That comes before any fault of its WAL, whose remedy would rebuild the cluster from the damaged database.
 func (j *judge) needsSalvage(m world.Member) bool {
-	isOutvoted := j.Data != nil && !j.Data.Equal
-	return m.ID == j.Database.MemberID && j.servesDamage() && !isOutvoted && m.Lacks == 0
+	return m.ID == j.Database.MemberID && j.servesDamage() && !j.mayBeOutvoted(m) && m.Lacks == 0
+}
+
+// mayBeOutvoted reports whether the members' data differs, and this member is not known to be among the majority.
+func (j *judge) mayBeOutvoted(m world.Member) bool {
+	if j.Data == nil || j.Data.Equal {
+		return false
+	}
+	return len(j.Data.Different) == 0 || slices.Contains(j.Data.Different, m.ID)
 }
 
 func (j *judge) servesDamage() bool { return j.Database.Missing.Count > 0 || j.Database.Damage != "" }
@@ -52,11 +59,13 @@ func (j *judge) isDamaged(m world.Member) bool {
 	return j.Data != nil && j.Data.Damage[m.ID] != ""
 }
 
-// deferToSalvage leaves a finding's remedies to a person while the leader needs a salvage. A new or restarted member
+// deferToSalvage takes the remedies out of the other findings while the leader needs a salvage. A new or restarted member
 // may get a copy of the damaged database, and a compaction or defragmentation destroys pages that the salvage needs.
 func (j *judge) deferToSalvage(f *Finding) {
-	if slices.ContainsFunc(j.members, j.needsSalvage) {
-		f.Remedies = lists.Map(f.Remedies, Remedy.leaveToPerson)
+	_, isTheDamage := f.Problem.(ServesDamage)
+	hasCommands := len(f.Remedies) > 0 || len(f.Shown) > 0
+	if hasCommands && !isTheDamage && slices.ContainsFunc(j.members, j.needsSalvage) {
+		f.await(Cure{Kind: AwaitSalvage})
 	}
 }
 

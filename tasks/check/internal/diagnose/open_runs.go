@@ -56,7 +56,10 @@ func (j *judge) listWaysOn(run facts.Run, faults []*Finding) []Remedy {
 	return slices.Insert(j.continueRun(run), 1, starts...)
 }
 
-func (f *Finding) awaitRun(run facts.Run) {
-	f.Cure = Cure{Kind: AwaitRun, RunID: run.ID}
+func (f *Finding) awaitRun(run facts.Run) { f.await(Cure{Kind: AwaitRun, RunID: run.ID}) }
+
+// await replaces a finding's advice by a cure whose command another finding has.
+func (f *Finding) await(c Cure) {
+	f.Cure = c
 	f.Remedies, f.Shown, f.Doubts = nil, nil, nil
 }

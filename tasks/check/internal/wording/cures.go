@@ -128,6 +128,8 @@ func (w Writer) describeCure(f *diagnose.Finding, usual string) string {
 		return "Let the survivor of the interrupted recovery run without force-new-cluster, before any other member starts."
 	case diagnose.ResumeStop:
 		return "Resume run " + c.RunID + ", which stopped etcd on that host. The run starts the member once its data is ready."
+	case diagnose.AwaitSalvage:
+		return "Deal with the damaged database first, because any other job could spread the damage or overwrite lost keys."
 	case diagnose.AwaitRun:
 		return "Run " + c.RunID + " may be the cause, because it has not finished. Resume that run first."
 	case diagnose.ReadLogAfterRestart:
