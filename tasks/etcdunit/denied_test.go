@@ -21,7 +21,7 @@ func describeDenial(path string) string {
 }
 
 func describeComputed(path string) string {
-	return "a start script reads " + path + ", but etcdplay can follow only a path that needs no output of a command"
+	return "a start script reads " + path + ", which etcdplay can find only if the script spells out the path"
 }
 
 // deniedHost is a host on which each access to a file in secretDir fails with err.
@@ -142,6 +142,9 @@ func TestExportedOutputMayAddSettings(t *testing.T) {
 		`V=$(cat /etc/secret/env); export $V`:                                  false,
 		`V=$(print-settings); eval "${V}"`:                                     false,
 		`while read -r line; do export "$line"; done < <(cat /etc/secret/env)`: false,
+		`[ -f "/etc/$(hostname)" ] && set -- $(print-flags)`:                   false,
+		`PW=$(cat /etc/secret/env); D=/etc; . "$D/missing"`:                    true,
+		`RUN="/usr/bin/etcd --name=$(hostname)"; eval "$RUN"`:                  true,
 		`V=ETCD_NAME=a; export $V`:                                             true,
 		`V=$(cat /etc/secret/env); export PW=$V`:                               true,
 	} {
@@ -175,12 +178,22 @@ func TestComputedFileMayForceNewCluster(t *testing.T) {
 	for _, begin := range []string{
 		`export $(cat "/etc/$(hostname).env")`,
 		`exec env $(cat "/etc/$(hostname).env") /usr/bin/etcd`,
+		`F=/etc/$(hostname).env; [ -f "$F" ] && export $(cat "$F")`,
+		`F=/etc/$(hostname).env; [ -f "$F" ] && set -- $(cat "$F")`,
 		`while read -r line; do export "$line"; done < <(cat "/etc/$(hostname).env")`,
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if by, why := s.ForcesNewCluster(); err != nil || by != "" || why != describeComputed("/etc/$(…).env") {
 			t.Errorf("%s: force-new-cluster is %q, because %q (%v)", begin, by, why, err)
 		}
+	}
+}
+
+// TestComputedFileThatIsOnlyLogged: output that does not reach etcd refuses no start.
+func TestComputedFileThatIsOnlyLogged(t *testing.T) {
+	s, err := readWithSecret(t, `echo "limit: $(cat "/sys/$(find-group)/memory.max")"`, fs.ErrPermission)
+	if by, why := s.ForcesNewCluster(); err != nil || by+why != "" || !s.ShowsAll() {
+		t.Errorf("force-new-cluster is %q, because %q (%v)", by, why, err)
 	}
 }
 

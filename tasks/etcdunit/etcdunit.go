@@ -122,6 +122,9 @@ func startOf(ctx context.Context, r conn.Reader, unit cmdline.Process, program c
 	if s.run.IsComplete {
 		s.container = s.run.Spec
 	}
+	if s.whyUnread == "" && !s.ShowsAll() {
+		s.whyUnread = t.WhyOutputUnread()
+	}
 	if s.whyUnread != "" {
 		s.Args = nil
 		return s, nil

@@ -13,12 +13,16 @@ func (s *Start) keepAgreedSettings(other Start) {
 	if s.Unclear() != "" {
 		return
 	}
-	if other.whyUnread != "" {
-		s.whyUnread = other.whyUnread
+	reachesEtcd := other.chain.Broken == ""
+	s.whyUnread = other.whyUnread
+	if s.ShowsAll() && reachesEtcd && !other.ShowsAll() {
+		s.whyUnread = "the arguments of etcd may depend on the output of a command, in " + other.chain.LastScript()
+	}
+	if s.whyUnread != "" {
 		s.Args = nil
 		return
 	}
-	if other.chain.Broken != "" {
+	if !reachesEtcd {
 		return
 	}
 	for _, flag := range lists.Union(s.Flags(), other.Flags()) {

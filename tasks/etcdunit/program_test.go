@@ -56,6 +56,8 @@ func TestScriptFindsItsFiles(t *testing.T) {
 		`. "$(cd -- "$(dirname -- "$0")" && pwd)/env"`,
 		`cd "$(dirname -- "$0")" || exit 1; . ./env`,
 		`. ./env`,
+		`realpath() { (cd "$1" && pwd -P); }; . "$(realpath "$(dirname "$0")")/env"`,
+		`[ -e ../loop ] || echo "no file" >&2; . ./env`,
 		`cd -P "$(dirname "$0")/.."; . ./env`,
 		`DIR=$(cd "$(dirname "$0")" && pwd -P)/data`,
 		`[ -d ../current ] && . ../current/env`,
@@ -82,7 +84,7 @@ func TestScriptFindsItsFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := os.Symlink(dir+"/opt/bin", dir+"/current"); err != nil {
+		if err := errors.Join(os.Symlink(dir+"/opt/bin", dir+"/current"), os.Symlink("loop", dir+"/loop")); err != nil {
 			t.Fatal(err)
 		}
 		bash := exec.CommandContext(t.Context(), dir+"/current/start")

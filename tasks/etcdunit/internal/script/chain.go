@@ -40,16 +40,25 @@ func (t Chain) LastScript() string {
 	return "ExecStart= of the unit"
 }
 
-// makesVariables matches code that makes variables of the output of a program, or of the variable that the group names.
-var makesVariables = lazyregexp.New(`(?:^|[\s;(])(?:export|eval|source|\.) +"?(?:[$<]\(|\$\{?(\w+))`)
+var (
+	// takesOutput matches code that makes variables of the output of a program.
+	takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
+	// takesVariable matches code that makes variables of the words in the variable that the group names.
+	takesVariable = lazyregexp.New(`(?:^|[\s;(])(?:export|eval) +"?\$\{?(\w+)`)
+)
 
 // TakesOutput reports whether a script makes variables of the output of a program.
 func (t Chain) TakesOutput() bool {
-	return slices.ContainsFunc(makesVariables.FindAllStringSubmatch(t.code, -1), func(match []string) bool {
-		variable := match[1]
-		mayHaveOutput := t.printed != "" || strings.Contains(t.values[variable], cmdline.Unknown) // a loop leaves only its last value
-		return variable == "" || mayHaveOutput
-	})
+	matches := takesVariable.FindAllStringSubmatch(t.code, -1)
+	return takesOutput.MatchString(t.code) || slices.ContainsFunc(matches, func(m []string) bool { return t.mayHaveUnknownWords(m[1]) })
+}
+
+func (t Chain) mayHaveUnknownWords(variable string) bool {
+	words := strings.Fields(t.values[variable])
+	if len(words) == 0 { // a loop that reads lines leaves its variable empty
+		return t.printed != "" || t.sought != ""
+	}
+	return slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, cmdline.Unknown) })
 }
 
 // MentionsEtcd reports whether anything suggests that the unit runs etcd, or its program is not known.

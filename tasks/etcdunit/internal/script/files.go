@@ -127,7 +127,7 @@ func (h *hostFiles) readOperand(ctx context.Context, operand string) ([]byte, er
 		return nil, errors.ErrUnsupported
 	}
 	if isComputed(name) {
-		h.noteUnread(unreadPaths{printed: name})
+		h.noteUnread(unreadPaths{sought: name})
 		return nil, errors.ErrUnsupported
 	}
 	if name == os.DevNull {
@@ -154,6 +154,10 @@ func (h *hostFiles) stat(ctx context.Context, name string, followsLinks bool) (f
 	i, err := h.Stat(ctx, name)
 	if err == nil && followsLinks && i.IsLink() {
 		i, err = h.statTarget(ctx, name)
+		isUnseen := err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, conn.ErrUnreachable)
+		if isUnseen {
+			return h.guessInfo(name)
+		}
 	}
 	return fileInfo{i}, h.noteError(name, err)
 }
@@ -167,13 +171,13 @@ func (h *hostFiles) statTarget(ctx context.Context, link string) (conn.Info, err
 	return h.Stat(ctx, target)
 }
 
-// guessInfo answers a test of a computed path.
+// guessInfo answers a test of a file that etcdplay cannot look at.
 func (h *hostFiles) guessInfo(name string) (fs.FileInfo, error) {
-	h.noteUnread(unreadPaths{testsComputed: true})
-	if h.guess.computedMode == 0 {
+	h.noteUnread(unreadPaths{isGuessed: true})
+	if h.guess.unseenMode == 0 {
 		return nil, fs.ErrNotExist
 	}
-	return fileInfo{conn.Info{Path: name, Mode: h.guess.computedMode, Size: 1}}, nil
+	return fileInfo{conn.Info{Path: name, Mode: h.guess.unseenMode, Size: 1}}, nil
 }
 
 func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode) error {

@@ -79,7 +79,8 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 		case argv[0] == "cd":
 			return h.rewriteChangeDir(ctx, argv)
 		case slices.Equal(argv, []string{"pwd", "-P"}): // the builtin would resolve the links of this machine
-			return []string{"realpath", "."}, nil
+			dir, err := h.findRealPath(ctx, ".")
+			return []string{"echo", dir}, err
 		case argv[0] == guardMark && (last == nil || last.MayRunEtcd()):
 			return argv[1:], nil // no unknown output has led here, or the script has done its work
 		case slices.Contains([]string{guardMark, "ulimit", "umask", "disown"}, argv[0]): // these builtins may fail only in the interpreter

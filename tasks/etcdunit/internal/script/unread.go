@@ -12,19 +12,24 @@ import (
 // denied to etcdplay, or depends on the output of a command. The script may be able to read it, so it does not count as missing.
 type unreadPaths struct {
 	used    string // the shell itself reads or tests this path, which may change any setting
-	printed string // cat prints this file, so that only what depends on the output is unknown
+	printed string // cat prints this denied file, so that only what depends on the output is unknown
+	sought  string // the same for a computed path
 
-	testsComputed bool // the shell tests a computed path, and a Guess has given the answer
+	isGuessed bool // the shell tests a path, and a Guess has given the answer
 }
 
 func (u *unreadPaths) add(later unreadPaths) {
 	u.used = cmp.Or(u.used, later.used)
 	u.printed = cmp.Or(u.printed, later.printed)
-	u.testsComputed = u.testsComputed || later.testsComputed
+	u.sought = cmp.Or(u.sought, later.sought)
+	u.isGuessed = u.isGuessed || later.isGuessed
 }
 
 // WhyUnread returns why such a path leaves all settings unknown; "" if none does.
 func (u unreadPaths) WhyUnread() string { return describeUnread(u.used) }
+
+// WhyOutputUnread is WhyUnread for scripts that make settings of the output of a program.
+func (u unreadPaths) WhyOutputUnread() string { return describeUnread(u.sought) }
 
 // describeUnread returns "" for no path.
 func describeUnread(path string) string {
@@ -33,7 +38,7 @@ func describeUnread(path string) string {
 		return ""
 	case isComputed(path):
 		shown := strings.ReplaceAll(HostPaths(path), cmdline.Unknown, "$(…)")
-		return fmt.Sprintf("a start script reads %s, but etcdplay can follow only a path that needs no output of a command", shown)
+		return fmt.Sprintf("a start script reads %s, which etcdplay can find only if the script spells out the path", shown)
 	}
 	return fmt.Sprintf(`a start script uses %s, which the SSH user is not allowed to read without become = "sudo"`, path)
 }
