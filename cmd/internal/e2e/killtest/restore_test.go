@@ -36,6 +36,7 @@ type restoring struct {
 	gone     string   // the host whose machine is lost with the quorum; "" for none
 	revision int64    // of the data that stays
 	last     int64    // when the quorum was lost
+	passed   []string // the points that the run of the last round has passed
 }
 
 func TestKillRestore(t *testing.T) {
@@ -65,19 +66,13 @@ func TestKillRecoverQuorum(t *testing.T) {
 // end there are so many members. begin says of a new sandbox what is run in it.
 func killRestoring(t *testing.T, least, usual, members int, begin func(r *restoring, dir string)) {
 	conntest.SkipSlow(t, "kills and resumes for minutes")
-	dir := t.TempDir()
 	exe := programtest.Program(t, "faultinject")
 	first := newRestoring(t, exe, begin)
-	points := filepath.Join(dir, "points")
-	want := first.round("undisturbed", 0, []string{"ETCDPLAY_KILL_COUNT=" + points})
+	want := first.round("undisturbed", 0)
 	if want.Keys < 100 || len(want.Kept) != 3 || len(want.Members) != members || !want.Same || t.Failed() {
 		t.Fatalf("the undisturbed run ends with\n%s", want)
 	}
-	raw, err := os.ReadFile(points)
-	if err != nil {
-		t.Fatal(err)
-	}
-	names := strings.Split(strings.TrimSpace(string(raw)), "\n")
+	names := first.passed
 	if len(names) < least {
 		t.Fatalf("%d points, want at least %d: %v", len(names), least, names)
 	}
@@ -94,7 +89,13 @@ func killRestoring(t *testing.T, least, usual, members int, begin func(r *restor
 			for n := range next {
 				name := fmt.Sprintf("%d (%s)", n, names[n-1])
 				begun := time.Now()
-				got := r.round(name, n, []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)})
+				got := r.round(name, n)
+				// A member that has started before task.up needs no change there, so a run may end before the point.
+				for len(r.passed) < n && reflect.DeepEqual(got, want) {
+					n = len(r.passed)
+					name = fmt.Sprintf("%d (%s)", n, r.passed[n-1])
+					got = r.round(name, n)
+				}
 				if !reflect.DeepEqual(got, want) {
 					t.Errorf("point %s: the end is\n%s\nwant, as undisturbed,\n%s", name, got, want)
 					r = newRestoring(t, exe, begin) // the next point shall not suffer for it
@@ -187,9 +188,9 @@ func (r *restoring) tidy() error {
 	return nil
 }
 
-// round loses the cluster, runs the playbook with env and resumes it until it is
+// round loses the cluster, kills the playbook at the point and resumes it until it is
 // at its end. Point 0 is the undisturbed run.
-func (r *restoring) round(name string, point int, env []string) (e restoredEnding) {
+func (r *restoring) round(name string, point int) (e restoredEnding) {
 	t := r.s.t
 	if err := errors.Join(r.tidy(), r.lose()); err != nil {
 		t.Errorf("point %s: %v", name, err)
@@ -202,7 +203,7 @@ func (r *restoring) round(name string, point int, env []string) (e restoredEndin
 			known[f] = true
 		}
 	}
-	history, ok := r.toItsEnd(name, point, env)
+	history, ok := r.toItsEnd(name, point)
 	if !ok {
 		t.Errorf("point %s: not at an end:\n%s", name, history)
 		return e
@@ -215,11 +216,20 @@ func (r *restoring) round(name string, point int, env []string) (e restoredEndin
 	return e
 }
 
-func (r *restoring) toItsEnd(name string, point int, env []string) (string, bool) {
+func (r *restoring) toItsEnd(name string, point int) (string, bool) {
 	agreed := "--confirm=" + r.confirm
 	run := append([]string{"run", "--yes", agreed}, r.args...)
 	before := len(r.s.runs())
-	code, out := r.s.etcdplay(env, run...)
+	points := filepath.Join(r.s.t.TempDir(), "points")
+	code, out := r.s.etcdplay([]string{"ETCDPLAY_KILL_COUNT=" + points, "ETCDPLAY_KILL_AT=" + strconv.Itoa(point)}, run...)
+	raw, err := os.ReadFile(points)
+	if err != nil {
+		return out + "\n" + err.Error(), false
+	}
+	r.passed = strings.Split(strings.TrimSpace(string(raw)), "\n")
+	if code == 0 && len(r.passed) < point {
+		return out, true
+	}
 	history := []string{out}
 	if point > 0 && code != -int(syscall.SIGKILL) {
 		return out + "\nwas not killed", false
