@@ -223,7 +223,7 @@ func (ds *differences) compareSteps(then, now []Step) {
 		case b == nil:
 			ds.note(a.Address, a.describe(), "not in the plan")
 		case isHook && !a.Skipped && !b.Skipped:
-			ds.compareAttributes(a.Address+": argument ", a.Args, b.Args)
+			ds.compareArguments(a, b)
 		default:
 			ds.compareStep(a, b)
 		}
@@ -243,7 +243,7 @@ func (ds *differences) compareStep(then, now *Step) {
 	if then.Role == engine.Assert {
 		return // a plan in which it does not hold ends there
 	}
-	ds.compareAttributes(then.Address+": argument ", then.Args, now.Args)
+	ds.compareArguments(then, now)
 	ds.compareOutlines(then.Outline, now.Outline)
 	if then.Adapts || then.Effect == engine.Read {
 		return
@@ -275,6 +275,13 @@ func (d Diff) gets() string {
 		return "removed"
 	}
 	return d.After
+}
+
+// compareArguments notes in which arguments a step differs, unless a run would accept other arguments too.
+func (ds *differences) compareArguments(then, now *Step) {
+	if !now.mayDiffer {
+		ds.compareAttributes(now.Address+": argument ", then.Args, now.Args)
+	}
 }
 
 // compareAttributes notes in which attributes two objects differ.

@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -156,8 +157,9 @@ func (w writer) step(e runs.Entry) (Step, error) {
 		c.Text = w.scrub.String(c.Text)
 		s.Rules = append(s.Rules, c)
 	}
+	s.mayDiffer = e.Definition != nil && evaluate.MayDifferFromPlan(e.Definition, e.Args)
 	if e.Definition != nil && e.Definition.Purpose == engine.Informs {
-		return s, nil // a plan stays valid if only a message differs
+		return s, nil // of a message, only the first line is saved, as a detail
 	}
 	var err error
 	if s.Outline, err = w.outline(e.Outline); err != nil {

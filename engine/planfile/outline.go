@@ -66,7 +66,7 @@ func (o *Outline) compareChange(now *Step) differences {
 			continue
 		}
 		found = nil
-		found.compareAttributes(now.Address+": argument ", then.Args, now.Args)
+		found.compareArguments(&then, now)
 		if len(found) == 0 {
 			break
 		}

@@ -149,6 +149,8 @@ type Step struct {
 	Expected *Expected `json:"expected,omitempty"` // nil for a heading, and for what does not run
 	// IfStopped says what state the cluster is in if the run ends at this step, and how to go on.
 	IfStopped string `json:"if_stopped,omitempty"`
+
+	mayDiffer bool // see evaluate.MayDifferFromPlan; false in a plan that was read from a file
 }
 
 // Action is what a step does to a member or to the cluster's data: "remove member", "b".

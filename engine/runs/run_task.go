@@ -301,10 +301,7 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	if !isFirmlyPlanned || !isPhaseTask || x.acceptDrift {
 		return nil
 	}
-	if x.t.Type.Waits(x.plain) {
-		return nil // it changes nothing, and what it waits for follows from what the run has found
-	}
-	if x.t.Type.Purpose == engine.Informs {
+	if evaluate.MayDifferFromPlan(x.t.Type, x.plain) {
 		return nil
 	}
 	planned, now, what := e.Args, x.args, "argument"
