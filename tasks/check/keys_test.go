@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/keydiff"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
@@ -41,6 +42,27 @@ func TestDisagreeingMembers(t *testing.T) {
 			if strings.Contains(remedy.Cost, "Nothing is lost") != c.losesNothing || strings.Contains(remedy.Cost, "must type") == c.losesNothing {
 				t.Errorf("%s: got the cost %q", name, remedy.Cost)
 			}
+		}
+	}
+}
+
+func TestDamagedSideIsNotOffered(t *testing.T) {
+	key := sources.Writes{Keys: 1, Names: []string{"/config"}}
+	for damaged, want := range map[string]string{
+		"1": "snapshot_on=b even_if_healthy=true",
+		"2": "failed=b even_if_healthy=true",
+	} {
+		f := withData(3)
+		f.Cluster.Members[1].Lacks = 4
+		f.KeyComparisons = []facts.KeyComparison{{Suspect: "2", Kept: "1", Difference: keydiff.Difference{OnlySuspect: key, OnlyKept: key}}}
+		f.Data = &etcd.Comparison{Revision: 50, Damage: map[string]string{damaged: "page 7 is empty"}}
+		found := judge(f.Facts).Findings[0]
+		if !strings.Contains(found.Cause, "The database is damaged on") {
+			t.Errorf("member %s is damaged: got the cause %q, want it to name the damage", damaged, found.Cause)
+		}
+		choices := lists.Map(found.Remedies, func(r Remedy) string { return strings.Join(r.Vars, " ") })
+		if got := strings.Join(choices, ", "); got != want {
+			t.Errorf("member %s is damaged: got %q, want %q", damaged, got, want)
 		}
 	}
 }

@@ -10,7 +10,9 @@ import (
 )
 
 // MembersDiverged is serving voters with writes that the voter lacks whose data would replace theirs.
-type MembersDiverged struct{}
+type MembersDiverged struct {
+	Damaged []string // the labels of the members whose data is not offered, because their database is damaged
+}
 
 // listDiverged returns the IDs of the serving voters whose replacement is known to lose writes.
 func (j *judge) listDiverged() []string {
@@ -18,22 +20,29 @@ func (j *judge) listDiverged() []string {
 	return lists.Map(diverged, func(c facts.KeyComparison) string { return c.Suspect })
 }
 
-// judgeDiverged offers one command for each member whose data could be kept, and chooses none.
+// judgeDiverged offers one command for each member whose data could be kept, and chooses none. A damaged database
+// cannot be kept, because all members would get the damage.
 func (j *judge) judgeDiverged(diverged []string) {
-	f := j.add(Critical, "data-differs", wholeCluster, MembersDiverged{}).require(NeedData)
-	f.offer(j.keepUnsuspected(diverged[0])...)
+	damaged := lists.Filter(j.members, j.isDamaged)
+	f := j.add(Critical, "data-differs", wholeCluster, MembersDiverged{Damaged: lists.Map(damaged, j.LabelOf)}).require(NeedData)
+	kept := *j.memberWith(j.KeysOf(diverged[0]).Kept)
+	if !j.isDamaged(kept) {
+		f.offer(j.keepUnsuspected(diverged[0], kept)...)
+	}
 	for _, id := range diverged {
-		f.offer(j.restoreFrom(*j.memberWith(id))...)
+		if m := *j.memberWith(id); !j.isDamaged(m) {
+			f.offer(j.restoreFrom(m)...)
+		}
 	}
 }
 
 // keepUnsuspected gives up the writes of the suspects. It prefers a replacement, during which the cluster serves.
-func (j *judge) keepUnsuspected(suspect string) []Remedy {
+func (j *judge) keepUnsuspected(suspect string, kept world.Member) []Remedy {
 	m := *j.memberWith(suspect)
 	steps := j.steps.ForWrongData(findMachine(j.state, m))
 	mayReplace := slices.ContainsFunc(steps, func(s recovery.Step) bool { return s.Action == recovery.Replace && s.Refusal.ID == "" })
 	if !mayReplace || len(j.KeyComparisons) > 1 {
-		return j.restoreFrom(*j.memberWith(j.KeysOf(suspect).Kept))
+		return j.restoreFrom(kept)
 	}
 	return []Remedy{j.replaceMember(LosesOwnWrites, m).only(IfOthersHaveRightData)}
 }

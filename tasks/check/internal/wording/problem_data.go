@@ -40,7 +40,8 @@ func (w Writer) dataProblem(f *diagnose.Finding) *Text {
 		}
 		return say(fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", f.About, w.Data.Revision), cureReplace)
 	case diagnose.MembersDiverged:
-		return say("The members have diverged: clients have made writes that only some members have.",
+		damage := when(len(p.Damaged) > 0, " The database is damaged on "+prose.List(p.Damaged)+", so no command keeps that data.")
+		return say("The members have diverged: clients have made writes that only some members have."+damage,
 			"Stop all clients that write, and choose whose data to keep. Before you run one of these commands, read the keys that you still need from the other members.")
 	case diagnose.NoMajority:
 		return say(fmt.Sprintf("The voters have different data at revision %d, and no majority of them agrees.", w.Data.Revision),
