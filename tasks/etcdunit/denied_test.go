@@ -140,6 +140,7 @@ func TestExportedOutputMayAddSettings(t *testing.T) {
 	for begin, showsAll := range map[string]bool{
 		`export $(cat /etc/secret/env)`:                                        false,
 		`V=$(cat /etc/secret/env); export $V`:                                  false,
+		`V="ETCD_$(cat /etc/secret/env)"; export $V`:                           false,
 		`V=$(print-settings); eval "${V}"`:                                     false,
 		`while read -r line; do export "$line"; done < <(cat /etc/secret/env)`: false,
 		`[ -f "/etc/$(hostname)" ] && set -- $(print-flags)`:                   false,
@@ -181,6 +182,16 @@ func TestComputedFileMayForceNewCluster(t *testing.T) {
 		`F=/etc/$(hostname).env; [ -f "$F" ] && export $(cat "$F")`,
 		`F=/etc/$(hostname).env; [ -f "$F" ] && set -- $(cat "$F")`,
 		`while read -r line; do export "$line"; done < <(cat "/etc/$(hostname).env")`,
+		`export ETCD_NAME=a $(cat "/etc/$(hostname).env")`,
+		`export -- $(cat "/etc/$(hostname).env") 2>/dev/null`,
+		`declare -x $(cat "/etc/$(hostname).env" | xargs)`,
+		`eval "export $(cat "/etc/$(hostname).env")"`,
+		`for kv in $(cat "/etc/$(hostname).env") A=1; do export "ETCD_$kv"; done`,
+		`while IFS== read -r k v; do export "ETCD_$k=$v"; done < <(cat "/etc/$(hostname).env")`,
+		`V=$(cat "/etc/$(hostname).env"); export $V; V=x`,
+		`V=$(cat "/etc/$(hostname).env"); (export $V; exec /usr/bin/etcd)`,
+		`cat "/etc/$(hostname).env" >/run/etcd.env; set -a; . /run/etcd.env`,
+		`set -a; . /dev/stdin <<<"$(cat "/etc/$(hostname).env")"`,
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if by, why := s.ForcesNewCluster(); err != nil || by != "" || why != describeComputed("/etc/$(…).env") {
@@ -189,11 +200,17 @@ func TestComputedFileMayForceNewCluster(t *testing.T) {
 	}
 }
 
-// TestComputedFileThatIsOnlyLogged: output that does not reach etcd refuses no start.
-func TestComputedFileThatIsOnlyLogged(t *testing.T) {
-	s, err := readWithSecret(t, `echo "limit: $(cat "/sys/$(find-group)/memory.max")"`, fs.ErrPermission)
-	if by, why := s.ForcesNewCluster(); err != nil || by+why != "" || !s.ShowsAll() {
-		t.Errorf("force-new-cluster is %q, because %q (%v)", by, why, err)
+// TestComputedFileThatAddsNoSetting: output that is only logged, or is the value of a variable, refuses no start.
+func TestComputedFileThatAddsNoSetting(t *testing.T) {
+	for _, begin := range []string{
+		`echo "limit: $(cat "/sys/$(find-group)/memory.max")"`,
+		`cat "/sys/$(find-group)/memory.max" >>/var/log/etcd.log`,
+		`[ "$(id -u)" = 0 ] || exit 1; LIMIT=$(cat "/sys/$(find-group)/memory.max"); export GOMEMLIMIT=$LIMIT`,
+	} {
+		s, err := readWithSecret(t, begin, fs.ErrPermission)
+		if by, why := s.ForcesNewCluster(); err != nil || by+why != "" || !s.ShowsAll() {
+			t.Errorf("%s: force-new-cluster is %q, because %q (%v)", begin, by, why, err)
+		}
 	}
 }
 

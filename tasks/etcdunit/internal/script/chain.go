@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
@@ -22,6 +21,8 @@ type Chain struct {
 	Dir      string            // the working directory of the last step; "" for a Direct chain
 	Broken   string            // why a script could not be evaluated; "" if all were
 	unreadPaths
+
+	setsTrialVariable bool // see TakesOutput
 }
 
 // LastStep returns the last process that is known: etcd, or a program that starts it.
@@ -38,27 +39,6 @@ func (t Chain) LastScript() string {
 		return t.Scripts[n-1].Path
 	}
 	return "ExecStart= of the unit"
-}
-
-var (
-	// takesOutput matches code that makes variables of the output of a program.
-	takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
-	// takesVariable matches code that makes variables of the words in the variable that the group names.
-	takesVariable = lazyregexp.New(`(?:^|[\s;(])(?:export|eval) +"?\$\{?(\w+)`)
-)
-
-// TakesOutput reports whether a script makes variables of the output of a program.
-func (t Chain) TakesOutput() bool {
-	matches := takesVariable.FindAllStringSubmatch(t.code, -1)
-	return takesOutput.MatchString(t.code) || slices.ContainsFunc(matches, func(m []string) bool { return t.mayHaveUnknownWords(m[1]) })
-}
-
-func (t Chain) mayHaveUnknownWords(variable string) bool {
-	words := strings.Fields(t.values[variable])
-	if len(words) == 0 { // a loop that reads lines leaves its variable empty
-		return t.printed != "" || t.sought != ""
-	}
-	return slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, cmdline.Unknown) })
 }
 
 // MentionsEtcd reports whether anything suggests that the unit runs etcd, or its program is not known.

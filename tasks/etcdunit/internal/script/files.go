@@ -15,12 +15,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/source"
 )
-
-// unknownText stands for the content of a file, or the output of a program, that etcdplay cannot know.
-const unknownText = cmdline.Unknown + "\n"
 
 // hostFiles gives a script read-only access to the files of a host.
 type hostFiles struct {
@@ -31,6 +27,7 @@ type hostFiles struct {
 	err     error // of the host, not of a file
 	unread  unreadPaths
 	opened  []source.File
+	trial   *trialFiles // nil except in a trial
 }
 
 // readFile reads a file, and keeps its text.
@@ -88,6 +85,11 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 	asWritten := name
 	isWritten := flag&(os.O_WRONLY|os.O_RDWR) != 0
 	name = resolvePath(ctx, name)
+	if h.trial != nil {
+		if file := h.trial.open(ctx, name, isWritten); file != nil {
+			return file, nil
+		}
+	}
 	if isWritten || name == os.DevNull {
 		return discardedWrites{strings.NewReader("")}, nil
 	}
@@ -113,7 +115,7 @@ func (h *hostFiles) printFiles(ctx context.Context, names []string) (exit error)
 		case errors.Is(err, conn.ErrUnreachable):
 			return h.noteError(name, err)
 		case err != nil:
-			content = []byte(unknownText)
+			content = []byte(h.guess.unknownText())
 		}
 		_, _ = interp.HandlerCtx(ctx).Stdout.Write(content) // it writes to memory and cannot fail
 	}

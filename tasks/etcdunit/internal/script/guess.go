@@ -7,6 +7,7 @@ import "io/fs"
 type Guess struct {
 	ProgramsFail bool
 	unseenMode   fs.FileMode // of each such file; 0 if these files are missing
+	isTrial      bool        // see output.go
 }
 
 // ListOtherGuesses returns the guesses with which the scripts' tests of files have other results. The list is empty

@@ -29,7 +29,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	var mu sync.Mutex // a pipe runs several programs at once
 	var last *cmdline.Process
 	etcd, replaces, commands := false, false, 0
-	h := hostFiles{Reader: t.host, guess: t.guess, sources: &t.sources}
+	h := hostFiles{Reader: t.host, guess: t.guess, sources: &t.sources, trial: t.trialFiles}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
 		p := cmdline.Process{Argv: lists.Map(argv, HostPaths), Env: map[string]string{}}
@@ -47,6 +47,10 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 		}
 		last = &p
 		t.Dir = HostPaths(shell.Dir)
+		t.usesOutput = t.usesOutput || shell.Stdout != io.Discard
+		for name := range p.Env {
+			t.noteVariable(name)
+		}
 		switch name := path.Base(argv[0]); {
 		case p.StartsEtcd() && !slices.Contains(argv, "--version"):
 			etcd = true
@@ -58,7 +62,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 		case name == "cat" && len(argv) > 1:
 			return h.printFiles(ctx, argv[1:])
 		default:
-			_, _ = io.WriteString(shell.Stdout, unknownText)
+			_, _ = io.WriteString(shell.Stdout, t.guess.unknownText())
 			if t.guess.ProgramsFail {
 				return interp.ExitStatus(1)
 			}
@@ -108,6 +112,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	defer mu.Unlock()
 	t.opened = append(t.opened, h.opened...)
 	for name, v := range shell.Vars {
+		t.noteVariable(name)
 		t.values[name] = HostPaths(v.Str + strings.Join(v.List, " "))
 	}
 	unread, hostErr := h.failures()

@@ -55,6 +55,16 @@ func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, dir st
 		return Chain{}, err
 	}
 	t.dropUnsureSteps()
+	if !t.needsTrial() {
+		return t.Chain, nil
+	}
+	guess.isTrial = true
+	trial := follower{Chain: Direct(first), host: host, guess: guess, trialFiles: &trialFiles{written: map[string]string{}}}
+	trial.Dir = dir
+	if err := trial.followScripts(ctx, program); err != nil {
+		return Chain{}, err
+	}
+	t.setsTrialVariable = trial.setsTrialVariable
 	return t.Chain, nil
 }
 
@@ -65,6 +75,10 @@ type follower struct {
 	guess   Guess
 	sources sourceVariables
 	unsure  int // how many of the last steps are only the last program that a script has run
+
+	usesOutput    bool        // a script captures or redirects the output of a program
+	computesNames bool        // see the function
+	trialFiles    *trialFiles // nil except in a trial
 }
 
 // followScripts evaluates one script after the other until one starts another program.
@@ -92,6 +106,7 @@ func (t *follower) followScripts(ctx context.Context, info conn.Glance) error {
 			return err
 		}
 		t.code += code.String()
+		t.computesNames = t.computesNames || computesNames(file)
 		syntax.Walk(file, runInForeground)
 		syntax.Walk(file, inlineEnvFiles)
 		markGuards(file)
