@@ -3,10 +3,7 @@ package planfile
 import (
 	"slices"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
@@ -33,16 +30,4 @@ func (p *Plan) markPauses() {
 			s.During.Healthy--
 		}
 	}
-}
-
-// savedResults leaves out the result changed of exec. It only repeats Step.Needed, and the saved plans of earlier
-// versions, which lack it, have to stay valid.
-func savedResults(e runs.Entry) cty.Value {
-	if e.Type != "exec" || e.Results == cty.NilVal {
-		return e.Results
-	}
-	results, marks := e.Results.Unmark()
-	attrs := results.AsValueMap()
-	delete(attrs, "changed")
-	return cty.ObjectVal(attrs).WithMarks(marks)
 }

@@ -1,10 +1,6 @@
 package planfile
 
-import (
-	"testing"
-
-	"github.com/zclconf/go-cty/cty"
-)
+import "testing"
 
 func TestCommandsOfEarlierPlans(t *testing.T) {
 	p := small()
@@ -16,16 +12,5 @@ func TestCommandsOfEarlierPlans(t *testing.T) {
 	}
 	if s := f.Plan.Steps[1]; !s.Own || !s.Unjudged || s.Action.Do != "run `systemctl reboot` on" {
 		t.Errorf("got %+v, want a command on a member's host", s)
-	}
-}
-
-func TestResultChangedLeavesPlansOfExecAlone(t *testing.T) {
-	p := small()
-	p.Entries[1].Type = "exec"
-	p.Entries[1].Results = cty.ObjectVal(map[string]cty.Value{"exit_code": cty.Zero})
-	earlier, _ := saved(t, p)
-	p.Entries[1].Results = cty.ObjectVal(map[string]cty.Value{"exit_code": cty.Zero, "changed": cty.True})
-	if now, _ := saved(t, p); now.Hash != earlier.Hash {
-		t.Errorf("the plans differ: %v", Compare(&earlier.Plan, &now.Plan))
 	}
 }

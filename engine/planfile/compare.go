@@ -248,7 +248,7 @@ func (ds *differences) compareStep(then, now *Step) {
 	if then.Adapts || then.Effect == engine.Read {
 		return
 	}
-	ds.compareAttributes(then.Address+": result ", then.Results, now.Results)
+	ds.compareResults(then, now)
 	before, after := byKey(then.Diffs, now.Diffs, func(d Diff) string { return d.Path })
 	for _, path := range unionOf(before, after) {
 		a, b := before[path], after[path]
@@ -284,10 +284,18 @@ func (ds *differences) compareArguments(then, now *Step) {
 	}
 }
 
+// compareResults notes in which results a change differs. If there is nothing to change, the results are only a reading,
+// such as the invocation ID of a unit, and a run is not held to them either. The result changed repeats Step.Needed.
+func (ds *differences) compareResults(then, now *Step) {
+	if now.Needed {
+		ds.compareAttributes(now.Address+": result ", then.Results, now.Results, "changed")
+	}
+}
+
 // compareAttributes notes in which attributes two objects differ.
-func (ds *differences) compareAttributes(what string, then, now *Value) {
+func (ds *differences) compareAttributes(what string, then, now *Value, ignored ...string) {
 	a, b := attributes(then), attributes(now)
-	for _, name := range unionOf(a, b) {
+	for _, name := range lists.Without(unionOf(a, b), ignored...) {
 		x, y := orNull(a[name]), orNull(b[name])
 		if now != nil && now.whole != nil && !x.ContainsMarked() && now.whole().Type().HasAttribute(name) && runs.MatchesPlan(x, now.whole().GetAttr(name)) {
 			continue // see comparable

@@ -54,3 +54,29 @@ func TestArgumentsOfAWait(t *testing.T) {
 		}
 	}
 }
+
+func TestResultsThatChangeByThemselves(t *testing.T) {
+	type results = map[string]cty.Value
+	first, second := cty.StringVal("918bca27"), cty.StringVal("8fe2683e")
+	for name, c := range map[string]struct {
+		isNeeded        bool
+		then, now       results
+		wantDifferences int
+	}{
+		"a unit that needs no change has restarted": {false, results{"invocation_id": first}, results{"invocation_id": second}, 0},
+		"a unit may stop by itself now":             {true, results{"changed": cty.True}, results{"changed": cty.UnknownVal(cty.Bool)}, 0},
+		"an earlier version had no result changed":  {true, results{"exit_code": cty.Zero}, results{"exit_code": cty.Zero, "changed": cty.True}, 0},
+		"a change has another result":               {true, results{"sha256": first}, results{"sha256": second}, 1},
+	} {
+		planWith := func(r results) *Plan {
+			p := small()
+			p.Entries[1].Needed = c.isNeeded
+			p.Entries[1].Results = cty.ObjectVal(r)
+			f, _ := saved(t, p)
+			return &f.Plan
+		}
+		if got := Compare(planWith(c.then), planWith(c.now)); len(got) != c.wantDifferences {
+			t.Errorf("%s: got the differences %v, want %d", name, got, c.wantDifferences)
+		}
+	}
+}

@@ -168,7 +168,7 @@ func (w writer) step(e runs.Entry) (Step, error) {
 	if s.Args, err = encodeValue(redact.MarkArguments(w.scrub, e.Definition, withoutNulls(e.Args))); err != nil {
 		return Step{}, err
 	}
-	s.Results, err = encodeValue(redact.MarkResults(w.scrub, e.Definition, withoutNulls(savedResults(e))))
+	s.Results, err = encodeValue(redact.MarkResults(w.scrub, e.Definition, withoutNulls(e.Results)))
 	return s, err
 }
 
