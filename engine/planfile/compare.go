@@ -248,7 +248,7 @@ func (ds *differences) compareStep(then, now *Step) {
 	if then.Adapts || then.Effect == engine.Read {
 		return
 	}
-	ds.compareResults(then, now)
+	ds.compareAttributes(then.Address+": result ", then.Results, now.Results, incidentalResults...)
 	before, after := byKey(then.Diffs, now.Diffs, func(d Diff) string { return d.Path })
 	for _, path := range unionOf(before, after) {
 		a, b := before[path], after[path]
@@ -284,13 +284,10 @@ func (ds *differences) compareArguments(then, now *Step) {
 	}
 }
 
-// compareResults notes in which results a change differs. If there is nothing to change, the results are only a reading,
-// such as the invocation ID of a unit, and a run is not held to them either. The result changed repeats Step.Needed.
-func (ds *differences) compareResults(then, now *Step) {
-	if now.Needed {
-		ds.compareAttributes(now.Address+": result ", then.Results, now.Results, "changed")
-	}
-}
+// incidentalResults are the results of a change that say nothing about what a run writes. The first repeats Step.Needed,
+// and the second differs after each restart of a unit. All other results count even if there is nothing to change, because a
+// later step may use what is already there, such as an uploaded script.
+var incidentalResults = []string{"changed", "invocation_id"}
 
 // compareAttributes notes in which attributes two objects differ.
 func (ds *differences) compareAttributes(what string, then, now *Value, ignored ...string) {
