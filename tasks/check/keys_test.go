@@ -49,7 +49,7 @@ func TestDisagreeingMembers(t *testing.T) {
 func TestDamagedSideIsNotOffered(t *testing.T) {
 	key := sources.Writes{Keys: 1, Names: []string{"/config"}}
 	for damaged, want := range map[string]string{
-		"1": "snapshot_on=b even_if_healthy=true",
+		"1": "snapshot_on=c even_if_healthy=true, snapshot_on=b even_if_healthy=true",
 		"2": "failed=b even_if_healthy=true",
 	} {
 		f := withData(3)

@@ -25,10 +25,7 @@ func (j *judge) listDiverged() []string {
 func (j *judge) judgeDiverged(diverged []string) {
 	damaged := lists.Filter(j.members, j.isDamaged)
 	f := j.add(Critical, "data-differs", wholeCluster, MembersDiverged{Damaged: lists.Map(damaged, j.LabelOf)}).require(NeedData)
-	kept := *j.memberWith(j.KeysOf(diverged[0]).Kept)
-	if !j.isDamaged(kept) {
-		f.offer(j.keepUnsuspected(diverged[0], kept)...)
-	}
+	f.offer(j.keepUnsuspected(diverged[0])...)
 	for _, id := range diverged {
 		if m := *j.memberWith(id); !j.isDamaged(m) {
 			f.offer(j.restoreFrom(m)...)
@@ -37,7 +34,11 @@ func (j *judge) judgeDiverged(diverged []string) {
 }
 
 // keepUnsuspected gives up the writes of the suspects. It prefers a replacement, during which the cluster serves.
-func (j *judge) keepUnsuspected(suspect string, kept world.Member) []Remedy {
+func (j *judge) keepUnsuspected(suspect string) []Remedy {
+	kept := *j.memberWith(j.KeysOf(suspect).Kept)
+	if j.isDamaged(kept) { // a new member could get a copy of the damaged database
+		return j.restoreFromIntact()
+	}
 	m := *j.memberWith(suspect)
 	steps := j.steps.ForWrongData(findMachine(j.state, m))
 	mayReplace := slices.ContainsFunc(steps, func(s recovery.Step) bool { return s.Action == recovery.Replace && s.Refusal.ID == "" })
@@ -45,6 +46,16 @@ func (j *judge) keepUnsuspected(suspect string, kept world.Member) []Remedy {
 		return j.restoreFrom(kept)
 	}
 	return []Remedy{j.replaceMember(LosesOwnWrites, m).only(IfOthersHaveRightData)}
+}
+
+// restoreFromIntact gives all members the data of a voter that is neither suspected nor damaged, if there is such a voter.
+func (j *judge) restoreFromIntact() []Remedy {
+	for _, m := range j.Cluster.Complete() {
+		if j.KeysOf(m.ID) == nil && !j.isDamaged(m) {
+			return j.restoreFrom(m)
+		}
+	}
+	return nil
 }
 
 // restoreFrom gives all members the data of one voter. There is no such remedy if the inventory has no host for it.
