@@ -146,6 +146,7 @@ func TestExportedOutputMayAddSettings(t *testing.T) {
 		`[ -f "/etc/$(hostname)" ] && set -- $(print-flags)`:                   false,
 		`PW=$(cat /etc/secret/env); D=/etc; . "$D/missing"`:                    true,
 		`RUN="/usr/bin/etcd --name=$(hostname)"; eval "$RUN"`:                  true,
+		"cat >/run/e <<END\nETCD_NAME=a\nEND\nset -a; . /run/e":                true,
 		`V=ETCD_NAME=a; export $V`:                                             true,
 		`V=$(cat /etc/secret/env); export PW=$V`:                               true,
 	} {
@@ -190,12 +191,27 @@ func TestComputedFileMayForceNewCluster(t *testing.T) {
 		`while IFS== read -r k v; do export "ETCD_$k=$v"; done < <(cat "/etc/$(hostname).env")`,
 		`V=$(cat "/etc/$(hostname).env"); export $V; V=x`,
 		`V=$(cat "/etc/$(hostname).env"); (export $V; exec /usr/bin/etcd)`,
-		`cat "/etc/$(hostname).env" >/run/etcd.env; set -a; . /run/etcd.env`,
+		`for kv in $(cat "/etc/$(hostname).env"); do case $kv in ETCD_*) export "$kv";; esac; done`,
+		`for kv in $(cat "/etc/$(hostname).env"); do case $kv in ETCD_*) declare -x "$kv";; esac; done`,
+		`V=$(cat "/etc/$(hostname).env"); if [ "$(id -u)" = 0 ]; then export $V; fi`,
+		`V=$(cat "/etc/$(hostname).env"); builtin export $V`,
+		`while read -r k v; do [ -n "$v" ] && export "$k=$v"; done < <(cat "/etc/$(hostname).env")`,
 		`set -a; . /dev/stdin <<<"$(cat "/etc/$(hostname).env")"`,
 	} {
 		s, err := readWithSecret(t, begin, fs.ErrPermission)
 		if by, why := s.ForcesNewCluster(); err != nil || by != "" || why != describeComputed("/etc/$(…).env") {
 			t.Errorf("%s: force-new-cluster is %q, because %q (%v)", begin, by, why, err)
+		}
+	}
+}
+
+// TestLoggerIsNotTheNextProgram: the interpreter runs a process substitution beside the script, and the two may end in any order.
+func TestLoggerIsNotTheNextProgram(t *testing.T) {
+	const begin = `exec > >(for i in {1..200}; do logger -t etcd; done); exec /bin/bash -c 'exec /usr/bin/etcd --data-dir=/srv/etcd'`
+	for range 200 {
+		s, err := readWithSecret(t, begin, fs.ErrPermission)
+		if dir, why := s.DataDir(); err != nil || dir.Value != "/srv/etcd" {
+			t.Fatalf("got the data directory %q (%q, %v), want /srv/etcd", dir.Value, why, err)
 		}
 	}
 }

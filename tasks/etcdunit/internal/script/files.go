@@ -27,7 +27,6 @@ type hostFiles struct {
 	err     error // of the host, not of a file
 	unread  unreadPaths
 	opened  []source.File
-	trial   *trialFiles // nil except in a trial
 }
 
 // readFile reads a file, and keeps its text.
@@ -85,11 +84,6 @@ func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMo
 	asWritten := name
 	isWritten := flag&(os.O_WRONLY|os.O_RDWR) != 0
 	name = resolvePath(ctx, name)
-	if h.trial != nil {
-		if file := h.trial.open(ctx, name, isWritten); file != nil {
-			return file, nil
-		}
-	}
 	if isWritten || name == os.DevNull {
 		return discardedWrites{strings.NewReader("")}, nil
 	}

@@ -29,7 +29,7 @@ func (t *follower) interpretScript(ctx context.Context, file *syntax.File, args 
 	var mu sync.Mutex // a pipe runs several programs at once
 	var last *cmdline.Process
 	etcd, replaces, commands := false, false, 0
-	h := hostFiles{Reader: t.host, guess: t.guess, sources: &t.sources, trial: t.trialFiles}
+	h := hostFiles{Reader: t.host, guess: t.guess, sources: &t.sources}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
 		p := cmdline.Process{Argv: lists.Map(argv, HostPaths), Env: map[string]string{}}

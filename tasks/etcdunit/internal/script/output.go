@@ -10,17 +10,39 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit/internal/cmdline"
 )
 
-// A script can make variables of output that etcdplay does not know, and etcd may then get any setting. A shell has
-// too many ways to do that for a search of the text. So Follow interprets such a script a second time, as a trial in
-// which all unknown output is an assignment to trialVariable, and looks whether a variable gets that name.
+// A script can make variables of output that etcdplay does not know, and etcd may then get any setting. Two tests look
+// for that, because neither finds all cases:
+//
+//   - A search of the text finds the common forms, also in a branch that the interpreter has not taken.
+//   - A trial finds any form in the branches that it takes. Follow interprets the script a second time, with an assignment
+//     to trialVariable as all unknown output, and looks whether a variable gets that name.
 
-const trialVariable = "ETCDPLAY_OUTPUT"
+// trialVariable has etcd's prefix, because a script may export only such variables.
+const trialVariable = "ETCD_PLAY_OUTPUT"
 
-// takesOutput matches the most common forms. It also finds them in a branch that the interpreter has not taken.
-var takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
+var (
+	// takesOutput matches code that makes variables of the output of a program.
+	takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?([$<]\(|/dev/stdin)`)
+	// takesVariable matches code that makes variables of the words in the variable that the group names.
+	takesVariable = lazyregexp.New(`(?:^|[\s;(])(?:export|eval) +"?\$\{?(\w+)`)
+)
 
 // TakesOutput reports whether a script makes variables of the output of a program.
-func (t Chain) TakesOutput() bool { return t.setsTrialVariable || takesOutput.MatchString(t.code) }
+func (t Chain) TakesOutput() bool {
+	if t.setsTrialVariable || takesOutput.MatchString(t.code) {
+		return true
+	}
+	matches := takesVariable.FindAllStringSubmatch(t.code, -1)
+	return slices.ContainsFunc(matches, func(m []string) bool { return t.mayHaveUnknownWords(m[1]) })
+}
+
+func (t Chain) mayHaveUnknownWords(variable string) bool {
+	words := strings.Fields(t.values[variable])
+	if len(words) == 0 { // a loop that reads lines leaves its variable empty
+		return t.printed != "" || t.sought != ""
+	}
+	return slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, cmdline.Unknown) })
+}
 
 // unknownText returns what stands for the content of a file, or the output of a program, that etcdplay cannot know.
 func (g Guess) unknownText() string {

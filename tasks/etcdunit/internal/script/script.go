@@ -59,7 +59,7 @@ func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, dir st
 		return t.Chain, nil
 	}
 	guess.isTrial = true
-	trial := follower{Chain: Direct(first), host: host, guess: guess, trialFiles: &trialFiles{written: map[string]string{}}}
+	trial := follower{Chain: Direct(first), host: host, guess: guess}
 	trial.Dir = dir
 	if err := trial.followScripts(ctx, program); err != nil {
 		return Chain{}, err
@@ -76,9 +76,8 @@ type follower struct {
 	sources sourceVariables
 	unsure  int // how many of the last steps are only the last program that a script has run
 
-	usesOutput    bool        // a script captures or redirects the output of a program
-	computesNames bool        // see the function
-	trialFiles    *trialFiles // nil except in a trial
+	usesOutput    bool // a script captures or redirects the output of a program
+	computesNames bool // see the function
 }
 
 // followScripts evaluates one script after the other until one starts another program.
@@ -108,6 +107,7 @@ func (t *follower) followScripts(ctx context.Context, info conn.Glance) error {
 		t.code += code.String()
 		t.computesNames = t.computesNames || computesNames(file)
 		syntax.Walk(file, runInForeground)
+		syntax.Walk(file, dropLoggers)
 		syntax.Walk(file, inlineEnvFiles)
 		markGuards(file)
 		next, replaces, err := t.interpretScript(ctx, file, args, p.Env)
@@ -155,6 +155,14 @@ func runInForeground(n syntax.Node) bool {
 				loop.Do = append(loop.Do, &syntax.Stmt{Cmd: &syntax.CallExpr{Args: []*syntax.Word{newWord("break")}}})
 			}
 		}
+	}
+	return true
+}
+
+// dropLoggers empties each >(…). Its programs run beside the script, so they could be taken for the script's last program.
+func dropLoggers(n syntax.Node) bool {
+	if pipe, ok := n.(*syntax.ProcSubst); ok && pipe.Op == syntax.CmdOut {
+		pipe.Stmts = []*syntax.Stmt{{Cmd: &syntax.CallExpr{Args: []*syntax.Word{newWord("true")}}}}
 	}
 	return true
 }
