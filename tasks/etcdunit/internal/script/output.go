@@ -59,8 +59,12 @@ func (t *follower) noteVariable(name string) {
 	}
 }
 
-// needsTrial reports whether a trial may find something. A trial reads the host's files again.
-func (t *follower) needsTrial() bool { return t.Broken == "" && t.usesOutput && t.computesNames }
+// needsTrial reports whether a trial may find something that the search of the text has not. A trial reads the host's
+// files again.
+func (t *follower) needsTrial() bool {
+	mayTakeOutput := t.Broken == "" && t.usesOutput && t.computesNames
+	return mayTakeOutput && !t.TakesOutput()
+}
 
 // computesNames reports whether a script may set variables whose names are not written in its text.
 func computesNames(file *syntax.File) bool {

@@ -49,8 +49,7 @@ func Direct(p cmdline.Process) Chain { return Chain{Steps: []cmdline.Process{p}}
 // Follow returns the chain that begins with a unit's command in the directory dir. program is the Stat of its first word.
 // An error means that the host cannot be read.
 func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, dir string, program conn.Glance, guess Guess) (Chain, error) {
-	t := follower{Chain: Direct(first), host: host, guess: guess}
-	t.Dir = dir
+	t := newFollower(host, first, dir, guess)
 	if err := t.followScripts(ctx, program); err != nil {
 		return Chain{}, err
 	}
@@ -59,8 +58,7 @@ func Follow(ctx context.Context, host conn.Reader, first cmdline.Process, dir st
 		return t.Chain, nil
 	}
 	guess.isTrial = true
-	trial := follower{Chain: Direct(first), host: host, guess: guess}
-	trial.Dir = dir
+	trial := newFollower(host, first, dir, guess)
 	if err := trial.followScripts(ctx, program); err != nil {
 		return Chain{}, err
 	}
@@ -78,6 +76,12 @@ type follower struct {
 
 	usesOutput    bool // a script captures or redirects the output of a program
 	computesNames bool // see the function
+}
+
+func newFollower(host conn.Reader, first cmdline.Process, dir string, guess Guess) *follower {
+	t := &follower{Chain: Direct(first), host: host, guess: guess}
+	t.Dir = dir
+	return t
 }
 
 // followScripts evaluates one script after the other until one starts another program.
@@ -152,7 +156,7 @@ func runInForeground(n syntax.Node) bool {
 		s.Background = false
 		for n := range syntax.Preorder(s) {
 			if loop, ok := n.(*syntax.WhileClause); ok && !slices.ContainsFunc(loop.Cond, readsLine) {
-				loop.Do = append(loop.Do, &syntax.Stmt{Cmd: &syntax.CallExpr{Args: []*syntax.Word{newWord("break")}}})
+				loop.Do = append(loop.Do, newCommand("break"))
 			}
 		}
 	}
@@ -162,7 +166,7 @@ func runInForeground(n syntax.Node) bool {
 // dropLoggers empties each >(…). Its programs run beside the script, so they could be taken for the script's last program.
 func dropLoggers(n syntax.Node) bool {
 	if pipe, ok := n.(*syntax.ProcSubst); ok && pipe.Op == syntax.CmdOut {
-		pipe.Stmts = []*syntax.Stmt{{Cmd: &syntax.CallExpr{Args: []*syntax.Word{newWord("true")}}}}
+		pipe.Stmts = []*syntax.Stmt{newCommand("true")}
 	}
 	return true
 }
@@ -170,6 +174,10 @@ func dropLoggers(n syntax.Node) bool {
 func readsLine(s *syntax.Stmt) bool {
 	c, ok := s.Cmd.(*syntax.CallExpr)
 	return ok && len(c.Args) > 0 && c.Args[0].Lit() == "read"
+}
+
+func newCommand(name string) *syntax.Stmt {
+	return &syntax.Stmt{Cmd: &syntax.CallExpr{Args: []*syntax.Word{newWord(name)}}}
 }
 
 func newWord(text string) *syntax.Word {
