@@ -20,16 +20,13 @@ func (j *judge) listDiverged() []string {
 	return lists.Map(diverged, func(c facts.KeyComparison) string { return c.Suspect })
 }
 
-// judgeDiverged offers one command for each member whose data could be kept, and chooses none. A damaged database
-// cannot be kept, because all members would get the damage.
+// judgeDiverged offers one command for each member whose data could be kept, and chooses none.
 func (j *judge) judgeDiverged(diverged []string) {
 	damaged := lists.Filter(j.members, j.isDamaged)
 	f := j.add(Critical, "data-differs", wholeCluster, MembersDiverged{Damaged: lists.Map(damaged, j.LabelOf)}).require(NeedData)
 	f.offer(j.keepUnsuspected(diverged[0])...)
 	for _, id := range diverged {
-		if m := *j.memberWith(id); !j.isDamaged(m) {
-			f.offer(j.restoreFrom(m)...)
-		}
+		f.offer(j.restoreFrom(*j.memberWith(id))...)
 	}
 }
 
@@ -58,10 +55,11 @@ func (j *judge) restoreFromIntact() []Remedy {
 	return nil
 }
 
-// restoreFrom gives all members the data of one voter. There is no such remedy if the inventory has no host for it.
+// restoreFrom gives all members the data of one voter. There is no such remedy if the inventory has no host for it,
+// or if its database is damaged, because all members would get the damage.
 func (j *judge) restoreFrom(m world.Member) []Remedy {
 	host := j.hostOf(m)
-	if host == "" {
+	if host == "" || j.isDamaged(m) {
 		return nil
 	}
 	return []Remedy{j.restorePresent().withSnapshotOn(host)}
