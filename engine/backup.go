@@ -9,11 +9,14 @@ type BackupPlace struct {
 	Directory string // "" for S3
 	S3        *S3    // nil for a directory
 
-	Recipients    []string // public keys of age; without any, backups are not encrypted
-	IdentityFiles []string // private keys of age, on this machine: only to read backups
+	Recipients    []string // public keys of age; without any, backups are encrypted for the keys in IdentityFiles
+	IdentityFiles []string // private keys of age, on this machine
+
+	// SkipsEncryption says that backups are stored in plain text on purpose. IdentityFiles then only read older ones.
+	SkipsEncryption bool `json:",omitempty"`
 
 	// KubernetesFiles adds the files of the members' hosts that a rebuild of a control plane needs. It
-	// requires Recipients.
+	// requires encryption.
 	KubernetesFiles bool `json:",omitempty"`
 
 	// RecordingWindow is how far back from its newest moment a continuous backup stays restorable; 0 means that Keep decides.
@@ -25,6 +28,11 @@ type BackupPlace struct {
 	Keep   BackupKeep
 	MaxAge time.Duration // `check` warns when the newest good backup is older; 0 means never
 	Range  Range
+}
+
+// IsEncrypted reports whether new backups are encrypted. It does not read the keys.
+func (p BackupPlace) IsEncrypted() bool {
+	return !p.SkipsEncryption && len(p.Recipients)+len(p.IdentityFiles) > 0
 }
 
 // BackupKeep says of how many hours, days, weeks and months the newest backup is kept. All zero

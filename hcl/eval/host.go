@@ -276,7 +276,7 @@ func backupsValue(places []engine.BackupPlace) cty.Value {
 		all = append(all, cty.ObjectVal(map[string]cty.Value{
 			"name":      cty.StringVal(p.Name),
 			"host":      cty.StringVal(p.Host),
-			"encrypted": cty.BoolVal(len(p.Recipients) > 0),
+			"encrypted": cty.BoolVal(p.IsEncrypted()),
 		}))
 	}
 	return listOf(BackupPlaceType, all)

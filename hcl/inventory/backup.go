@@ -36,9 +36,10 @@ func backupFields() []field {
 		{name: "directory", ty: cty.String, def: "none", doc: "The directory in which the backups are stored. Either this or an s3 block is required. " +
 			"A relative path is relative to the inventory; on another host the path must be absolute."},
 		{name: "host", ty: cty.String, def: "the machine that runs etcdplay", doc: "The name of the host that has the directory."},
-		{name: "recipients", ty: cty.List(cty.String), def: "none, and backups are not encrypted", doc: "The age public keys to encrypt the backups for, as age-keygen prints them. Anyone who has one of the matching private keys can read the backups."},
-		{name: "identity_files", ty: cty.List(cty.String), check: checkLocalPath, def: "none", doc: "Files with age private keys. They are needed only to read an encrypted backup."},
-		{name: "kubernetes_files", ty: cty.Bool, def: "false", doc: "Whether backups also contain what a rebuild of a Kubernetes control plane needs, from each member's host: /etc/kubernetes/pki and the encryption configuration, or the server token of k3s and RKE2. Requires recipients."},
+		{name: "recipients", ty: cty.List(cty.String), def: "the public keys of identity_files", doc: "The age public keys to encrypt the backups for, as age-keygen prints them. Anyone who has one of the matching private keys can read the backups."},
+		{name: "identity_files", ty: cty.List(cty.String), check: checkLocalPath, def: "none", doc: "Files with age private keys. They are needed to read an encrypted backup. Without recipients, backups are encrypted for these keys, so taking a backup needs all of the files too."},
+		{name: "encrypt", ty: cty.Bool, def: "true, except for a directory with neither recipients nor identity_files", doc: "Whether backups are encrypted. Storing a backup in S3 needs recipients, identity_files, or encrypt = false."},
+		{name: "kubernetes_files", ty: cty.Bool, def: "false", doc: "Whether backups also contain what a rebuild of a Kubernetes control plane needs, from each member's host: /etc/kubernetes/pki and the encryption configuration, or the server token of k3s and RKE2. Requires encryption."},
 		{name: "keep", ty: cty.Map(cty.Number), def: fmt.Sprintf("{ hourly = 0, daily = %d, weekly = %d, monthly = %d }", defaultDaily, defaultWeekly, defaultMonthly), doc: "The retention policy: for how many hours, days, weeks and months to keep the newest backup of each. " +
 			"An omitted count has its default. If all counts are 0, no backup is removed."},
 		{name: "recording_window", ty: cty.String, kind: engine.Duration, def: "the time that keep covers, but at least 24h and at most 168h", doc: "How far back a continuous backup can be restored to any moment, counted from the newest recorded moment. " +
@@ -92,11 +93,15 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 	}
 	p.Directory = r.readDirectory(o, p.Host)
 	r.checkRecipients(o)
+	p.SkipsEncryption = r.readEncrypt(o, p)
 	if v, ok := o.values["kubernetes_files"]; ok && v.True() {
 		p.KubernetesFiles = true
-		if _, encrypted := o.ranges["recipients"]; !encrypted {
-			r.add(diag.BadBackup, "Private keys without encryption", o.ranges["kubernetes_files"], place, "kubernetes_files adds the private keys of the cluster, so these backups must be encrypted. Add recipients with a public key; "+
-				"age-keygen -o backup.key creates a key pair.")
+		const why = "kubernetes_files adds the private keys of the cluster, so these backups must be encrypted. "
+		switch {
+		case p.SkipsEncryption:
+			r.add(diag.BadBackup, "Private keys without encryption", o.ranges["kubernetes_files"], place, why+"Remove encrypt = false, or kubernetes_files.")
+		case !namesKey(o, p):
+			r.add(diag.BadBackup, "Private keys without encryption", o.ranges["kubernetes_files"], place, why+addRecipients)
 		}
 	}
 
@@ -111,6 +116,29 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 		r.add(diag.BadBackup, "Host without a directory", o.ranges["host"], place, "host says which host has the directory. Backups in an S3 storage are sent there by the machine that runs etcdplay. Remove host.")
 	}
 	r.backups = append(r.backups, &backup{BackupPlace: p, block: o})
+}
+
+const addRecipients = "Add recipients with a public key; age-keygen -o backup.key creates a key pair."
+
+// namesKey reports whether a backup block says which keys to encrypt for. Wrong recipients have their own report.
+func namesKey(o *block, p engine.BackupPlace) bool {
+	_, hasRecipients := o.ranges["recipients"]
+	return hasRecipients || len(p.IdentityFiles) > 0
+}
+
+// readEncrypt reports whether the block says encrypt = false. An S3 destination without keys is valid, because listing and
+// restoring need none; storing there is refused.
+func (r *reader) readEncrypt(o *block, p engine.BackupPlace) (skips bool) {
+	v, isWritten := o.values["encrypt"]
+	switch {
+	case !isWritten:
+		return false
+	case v.True() && !namesKey(o, p):
+		r.add(diag.BadBackup, "Encryption without a key", o.ranges["encrypt"], o.place, "encrypt = true needs a key to encrypt for. "+addRecipients)
+	case v.False() && len(p.Recipients) > 0:
+		r.add(diag.BadBackup, "Recipients without encryption", o.ranges["encrypt"], o.place, "recipients have no effect with encrypt = false. Remove one of the two.")
+	}
+	return v.False()
 }
 
 // readDirectory returns the directory of a backup block as an absolute path.
@@ -188,7 +216,7 @@ func (r *reader) checkRecipients(o *block) {
 		}
 	}
 	if v, written := o.values["recipients"]; written && v.LengthInt() == 0 {
-		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["recipients"], o.place, `Argument "recipients": the list is empty. Remove the argument if backups are not to be encrypted.`)
+		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["recipients"], o.place, `Argument "recipients": the list is empty. If backups are not to be encrypted, write encrypt = false instead.`)
 	}
 }
 

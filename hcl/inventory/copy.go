@@ -176,6 +176,9 @@ func writeBackup(b *strings.Builder, p engine.BackupPlace) {
 	writeAttribute(b, "host", p.Host)
 	writeList(b, "recipients", p.Recipients)
 	writeList(b, "identity_files", p.IdentityFiles)
+	if p.SkipsEncryption {
+		b.WriteString("encrypt = false\n")
+	}
 	if p.KubernetesFiles {
 		b.WriteString("kubernetes_files = true\n")
 	}

@@ -115,6 +115,7 @@ backup "offsite" {
 backup "nas" {
   directory = "/srv/backups"
   host      = "nas"
+  encrypt   = false
 }
 
 notify "ops" {

@@ -37,8 +37,8 @@ type RecordingEvent struct {
 	IsFirstSegment bool
 }
 
-// Run records every revision until ctx ends, and survives failures of the cluster and the places. It needs no private key.
-// It returns an error only if it cannot begin.
+// Run records every revision until ctx ends, and survives failures of the cluster and the places. It needs no private key
+// for a destination that has recipients. It returns an error only if it cannot begin.
 func (r Recording) Run(ctx context.Context) error {
 	l, release, err := r.Look(ctx)
 	if err != nil {
@@ -71,6 +71,10 @@ func (r Recording) openDestination(l engine.Look, p engine.BackupPlace) (d recor
 	local.Host = "" // the recorder connects to it
 	if why := whyUnusable(local, l); why != "" {
 		return d, fmt.Errorf("nothing can be recorded to %s: %s", p.Name, why)
+	}
+	recipients, err := FindRecipients(p)
+	if err != nil {
+		return d, fmt.Errorf("nothing can be recorded to %s: %w", p.Name, err)
 	}
 	w := &segmentWriter{recording: r, look: l, place: locateSegments(p, l.Cluster.Name)}
 	d = recorder.Destination{Name: p.Name, Remove: w.remove}
@@ -107,7 +111,7 @@ func (r Recording) openDestination(l engine.Look, p engine.BackupPlace) (d recor
 		files.forget(maxAge)
 		return files.verifyFrom(ctx, l, c, b)
 	}
-	d.Recipients, err = parseRecipients(p.Recipients)
+	d.Recipients, err = parseRecipients(recipients)
 	return d, err
 }
 

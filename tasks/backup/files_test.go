@@ -44,7 +44,7 @@ func TestFilesWithTar(t *testing.T) {
 func TestFilesOnlyEncrypted(t *testing.T) {
 	wantError(t, encode(io.Discard, strings.NewReader("the snapshot"), nil, someFiles), "only in encrypted backups")
 	b := newBench(t)
-	b.place.Recipients, b.place.KubernetesFiles = nil, true
+	b.place.Recipients, b.place.IdentityFiles, b.place.KubernetesFiles = nil, nil, true
 	_, err := b.store(t)
 	wantError(t, err, "add recipients")
 }

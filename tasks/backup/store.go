@@ -36,12 +36,12 @@ func Store() *engine.Type {
 	return engine.Define(engine.Spec[storeArgs, storeState, storeResults]{
 		Name: "etcd_backup_store",
 		Doc: "Stores a snapshot as a backup, in the backup destination that a backup block of the inventory describes. The snapshot is compressed, and " +
-			"encrypted if the destination has recipients. The backup is named after the run, and exists only when all of it is stored " +
+			"encrypted for the destination's recipients, or else for the keys in its identity_files. S3 gets plain text only with encrypt = false. The backup is named after the run, and exists only when all of it is stored " +
 			"and checked. After an interrupted upload, the next attempt sends the same bytes again, and an S3 storage gets only the missing ones. " +
 			"Once a day, the task then compares the data of the voters, and records the result with the backup, unless a backup block has compare_members = false.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.KeepsBackups,
-		Check: checkAcceptance, Observe: observeStore, Plan: plans.Saying("store a backup", planStore), Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,
+		Check: checkAcceptance, Observe: observeStore, Plan: plans.Saying("store a backup", planStore), Precheck: precheckStore, Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,
 		Footprint: footprintOfStore,
 	})
 }
@@ -103,10 +103,7 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 	if s.Unusable = whyUnusable(p, l); s.Unusable != "" {
 		return s, nil
 	}
-	if keys, _ := readIdentities(p.IdentityFiles); len(keys) > 0 && len(p.Recipients) > 0 { // usually they are elsewhere
-		recipients, err := parseRecipients(p.Recipients)
-		s.Unreadable = err == nil && !canRead(recipients, keys)
-	}
+	s.Unreadable = lacksMatchingKey(p)
 	if s.Size, err = sizeOf(a.Snapshot); err != nil {
 		return s, err
 	}
@@ -122,6 +119,16 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 		s.Warning = warnOfSize(ctx, l, p, makeRecord(l, s, packed{}))
 	}
 	return s, err
+}
+
+// lacksMatchingKey reports whether this machine has private keys for a destination, but none for its recipients.
+func lacksMatchingKey(p engine.BackupPlace) bool {
+	recipients, err := parseRecipients(p.Recipients)
+	if err != nil || len(recipients) == 0 {
+		return false
+	}
+	keys, _ := readIdentities(p.IdentityFiles) // usually they are elsewhere
+	return len(keys) > 0 && !canRead(recipients, keys)
 }
 
 func footprintOfStore(_ context.Context, l engine.Look, a storeArgs, _ storeState) engine.Footprint {
@@ -142,13 +149,9 @@ func warnOfSize(ctx context.Context, l engine.Look, p engine.BackupPlace, r Reco
 	return all[0].SizeWarning()
 }
 
-// whyUnusable returns what is wrong with the settings of a place; "" if nothing is.
+// whyUnusable returns what is wrong with the settings of a place, apart from its keys; "" if nothing is.
 func whyUnusable(p engine.BackupPlace, l engine.Look) string {
-	switch _, err := parseRecipients(p.Recipients); {
-	case err != nil:
-		return err.Error()
-	case p.KubernetesFiles && len(p.Recipients) == 0:
-		return "kubernetes_files adds private keys, but the backups are not encrypted; add recipients to the inventory's backup block"
+	switch {
 	case p.Host != "" && (l.Host == nil || l.Host.Name() != p.Host):
 		return fmt.Sprintf("the backup destination is on host %s, but the task does not run there; set on = host[%q]", p.Host, p.Host)
 	case strings.Contains(l.Cluster.Name, "/") || strings.HasPrefix(l.Cluster.Name, "."):
@@ -192,9 +195,9 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 	case err != nil:
 		planned.Summary = err.Error()
 	default:
-		planned.Summary = fmt.Sprintf("%s: %s/%s, %s", a.Place, p.Cluster.Name, p.RunID, describeEncryption(place.Recipients))
+		planned.Summary = fmt.Sprintf("%s: %s/%s, %s", a.Place, p.Cluster.Name, p.RunID, describeEncryption(place))
 		planned.Action = engine.Action{Do: "store a backup in", Whom: a.Place}
-		if len(place.Recipients) == 0 {
+		if !place.IsEncrypted() && !place.SkipsEncryption {
 			planned.Details = []engine.Detail{{Name: "warning", Value: "whoever can read this destination can read all data of etcd, including secrets; add recipients to the inventory's backup block to encrypt backups"}}
 		} else if s.Unreadable {
 			planned.Details = []engine.Detail{{Name: "warning", Value: "no key in identity_files can decrypt this backup; make sure that you have the private key for one of the recipients, and add its file"}}
@@ -213,11 +216,31 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 	return planned, storeResults{Changed: true, Name: p.RunID}
 }
 
-func describeEncryption(recipients []string) string {
-	if len(recipients) == 0 {
+func describeEncryption(p engine.BackupPlace) string {
+	switch {
+	case !p.IsEncrypted():
 		return "not encrypted"
+	case len(p.Recipients) == 0:
+		return "encrypted for the keys in identity_files"
 	}
-	return "encrypted for " + keyCount(int64(len(recipients)))
+	return "encrypted for " + keyCount(int64(len(p.Recipients)))
+}
+
+// precheckStore stops the plan if it is not settled which keys to encrypt for. In a loop that keeps going, a guard's
+// refusal is only a warning, and the run would take a snapshot first.
+func precheckStore(_ context.Context, l engine.Look, a storeArgs, _ *world.World) error {
+	p, err := findPlace(l.Cluster, a.Place)
+	if err != nil {
+		return nil // the argument is not known yet, or observeStore reports it
+	}
+	if _, err := FindRecipients(p); err != nil {
+		return refuseUnusable(a, err.Error()).Err()
+	}
+	return nil
+}
+
+func refuseUnusable(a storeArgs, why string) world.Verdict {
+	return world.Verdict{Checks: []world.Check{plans.Check("place-is-usable", false, "", "no backup can be stored in %s: %s", a.Place, why)}}
 }
 
 func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Verdict) {
@@ -225,8 +248,7 @@ func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Ve
 		v.Checks = append(v.Checks, plans.Check(id, holds, help, format, args...))
 	}
 	if s.Unusable != "" {
-		check("place-is-usable", false, "", "no backup can be stored in %s: %s", a.Place, s.Unusable)
-		return v
+		return refuseUnusable(a, s.Unusable)
 	}
 	if s.isStored() {
 		return v

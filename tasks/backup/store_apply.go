@@ -25,6 +25,9 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
+	if p.Recipients, err = FindRecipients(p); err != nil {
+		return storeResults{}, engine.Definite(fmt.Errorf("no backup can be stored in %s: %w", a.Place, err))
+	}
 	if s.Record == nil {
 		return storeResults{}, engine.Definite(fmt.Errorf("%s does not exist, so there is nothing to store", a.Snapshot))
 	}

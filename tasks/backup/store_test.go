@@ -356,7 +356,7 @@ func TestPlanStore(t *testing.T) {
 		want string
 	}{{0, "off/site: demo/" + testRun + ", not encrypted"}, {1, "encrypted for 1 key"}, {2, "encrypted for 2 keys"}} {
 		p := b.place
-		p.Recipients = make([]string, tc.keys)
+		p.Recipients, p.IdentityFiles = make([]string, tc.keys), nil
 		planned, r := planStore(engine.Planning{Cluster: engine.Cluster{Name: "demo", Backups: []engine.BackupPlace{p}}, RunID: testRun}, b.args(), storeState{})
 		if !strings.Contains(planned.Summary, tc.want) || (len(planned.Details) > 0) != (tc.keys == 0) || r.Name != testRun {
 			t.Errorf("%d keys: got %+v, %+v", tc.keys, planned, r)

@@ -96,7 +96,7 @@ func TestUnpackRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBench(t)
 			if tc.plain {
-				b.place.Recipients = nil
+				b.place.Recipients, b.place.IdentityFiles = nil, nil
 			}
 			x := b.stored(t)
 			tc.change(t, b, &x)
@@ -114,7 +114,7 @@ const x0 = testRun + ".db.zst.age"
 
 func TestUnpackToFullDisk(t *testing.T) {
 	b := newBench(t)
-	b.place.Recipients = nil
+	b.place.Recipients, b.place.IdentityFiles = nil, nil
 	x := b.stored(t)
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
 // Target is where a job will run, and what its playbook needs there.
@@ -155,7 +156,11 @@ func (p *preparing) places(c *engine.Cluster) {
 		if p.Places != nil && !slices.Contains(p.Places, b.Name) {
 			continue
 		}
-		b.IdentityFiles = nil // backups are only written there
+		recipients, err := backup.FindRecipients(b)
+		if err != nil {
+			p.add(&b.Range, "No backup can be stored in %s: %s.", b.Name, err)
+		}
+		b.Recipients, b.IdentityFiles = recipients, nil // the private keys stay on this machine
 		switch {
 		case b.S3 != nil:
 			p.take(p.Copies, "s3-"+b.Name+"-ca.pem", &b.S3.CAFile)

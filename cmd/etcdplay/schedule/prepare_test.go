@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"crypto/x509"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -53,7 +54,7 @@ host "nas" {
 }
 
 backup "offsite" {
-  recipients     = ["age1xtp5jxxa8gx90ug2s3t8k6l58uzysqhrz6vh2qk5frhtgcy4lq4sdwc2ud"]
+  recipients     = ["age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"]
   identity_files = ["private.key"]
 
   s3 {
@@ -134,6 +135,28 @@ func TestPrepare(t *testing.T) {
 	files, problems = prepare(t, dir, nil, Target{Places: []string{}, Logins: map[string]bool{"a": true, "b": true}})
 	if problems != "" || files.Secrets["ssh-key"] != filepath.Join(dir, "id") || files.Secrets["ssh-key-2"] != "" || len(files.Hidden) > 0 {
 		t.Errorf("got %v, %v", files.Secrets, problems)
+	}
+}
+
+// TestPrepareDerivesRecipients holds that a timer encrypts for the keys in identity_files, and does not get them.
+func TestPrepareDerivesRecipients(t *testing.T) {
+	const private, public = "AGE-SECRET-KEY-1KRHDSL0GGZLHF5HT2AQ9JY4AQKF457ZS2RED9KSP52FWSSRQ6W9Q52L8A3", "age1wltgr88zsrg93wseagptsuc6qq24xwzukffq52djvnm6v4799exqvkhvj6"
+	dir := t.TempDir()
+	prepareNAS := func() (Files, string) {
+		return prepare(t, dir, []string{`host      = "nas"`, "host = \"nas\"\nidentity_files = [\"nas.key\"]"}, Target{Host: "nas", Places: []string{"nas"}})
+	}
+	if _, problems := prepareNAS(); !strings.Contains(problems, "nas.key: no such file") {
+		t.Errorf("without the key, got %q", problems)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "nas.key"), []byte(private), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	files, problems := prepareNAS()
+	if problems != "" || !strings.Contains(files.Texts["inventory.hcl"], `recipients = ["`+public+`"]`) {
+		t.Errorf("got %q and the copy\n%s", problems, files.Texts["inventory.hcl"])
+	}
+	if all := fmt.Sprint(files); strings.Contains(all, "nas.key") || strings.Contains(all, private) {
+		t.Errorf("the host gets the private key: %s", all)
 	}
 }
 

@@ -122,6 +122,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	if err := b.addHooks(b.Bound); err != nil {
 		return nil, err
 	}
+	b.keepPlainBackups(src.Past)
 	if src.job != nil {
 		b.Scrub = &src.job.Scrub
 	}

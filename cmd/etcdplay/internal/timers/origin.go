@@ -17,8 +17,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
 // Here is the value of --on for the machine that runs etcdplay.
@@ -117,12 +119,13 @@ const (
 	partNotices = "notify blocks"
 	partLogin   = "auth block"
 	partFiles   = "files of the tls block"
+	partKeys    = "keys in identity_files"
 	partCA      = "CA"     // which has no digest: the timer's certificate shows it
 	partScheme  = "scheme" // which has no digest: the endpoints show it, also those of an earlier release
 )
 
 // Digests returns a digest of each part that a timer depends on. Paths of the operator's own files are
-// left out, so that all operators of a site get the same ones. Only that of the certificates is an operator's own.
+// left out, so that all operators of a site get the same ones. Only those of certificates and keys are an operator's own.
 func (s Subject) Digests(keepsBackups bool) map[string]string {
 	parts := map[string][]string{partMembers: nil, partNotices: nil, partLogin: {s.Cluster.Auth.Username}}
 	for _, h := range s.Hosts {
@@ -143,6 +146,9 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 		}
 		if b.S3 != nil && b.S3.ServerSideEncryption != "" {
 			text += fmt.Sprintln("server_side_encryption", b.S3.ServerSideEncryption, b.S3.KMSKeyID)
+		}
+		if isEncryptedForIdentities(b) {
+			text += "encrypted for identity_files\n"
 		}
 		if b.KubernetesFiles {
 			text += "kubernetes_files\n"
@@ -165,7 +171,29 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 	if text := s.readCertificates(); text != "" {
 		digests[partFiles] = conn.HashText(text)[:16]
 	}
+	if text := s.deriveRecipients(); text != "" && keepsBackups {
+		digests[partKeys] = conn.HashText(text)[:16]
+	}
 	return digests
+}
+
+func isEncryptedForIdentities(p engine.BackupPlace) bool {
+	return p.IsEncrypted() && len(p.Recipients) == 0
+}
+
+// deriveRecipients returns the public keys that a timer gets in place of this machine's identity files; "" if there are
+// none, or a file cannot be read.
+func (s Subject) deriveRecipients() string {
+	var all []string
+	for _, p := range lists.Filter(s.Cluster.Backups, isEncryptedForIdentities) {
+		recipients, err := backup.FindRecipients(p)
+		if err != nil {
+			return ""
+		}
+		all = append(all, fmt.Sprintln(p.Name, slices.Sorted(slices.Values(recipients))))
+	}
+	slices.Sort(all)
+	return strings.Join(all, "")
 }
 
 // readCertificates returns the authorities and the client certificate of this machine, of which a timer gets
@@ -212,7 +240,12 @@ func (o *Origin) isFrom(s Subject) bool {
 
 // HasOldCertificates reports whether the certificates that the timer has got from this machine have changed since.
 func (o *Origin) HasOldCertificates(s Subject) bool {
-	then, now := o.Digests[partFiles], s.Digests(false)[partFiles]
+	return o.hasOwnPartChanged(s, partFiles)
+}
+
+// hasOwnPartChanged compares a part that comes from files of the machine from which the timer was installed.
+func (o *Origin) hasOwnPartChanged(s Subject, part string) bool {
+	then, now := o.Digests[part], s.Digests(true)[part]
 	return o.isFrom(s) && then != "" && now != "" && then != now
 }
 
@@ -234,6 +267,9 @@ func (o *Origin) FindOutdated(s Subject) []string {
 	}
 	if o.HasOldCertificates(s) {
 		parts = append(parts, partFiles)
+	}
+	if o.hasOwnPartChanged(s, partKeys) {
+		parts = append(parts, partKeys)
 	}
 	if o.hasOldCA(s) {
 		parts = append(parts, partCA)

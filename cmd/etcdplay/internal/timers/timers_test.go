@@ -11,6 +11,8 @@ import (
 	"time"
 	_ "time/tzdata"
 
+	"filippo.io/age"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -110,13 +112,42 @@ func origin() *Origin {
 	return o
 }
 
+// TestCompareKeys holds that a timer is outdated by a new key in identity_files, and not by another operator's paths.
+func TestCompareKeys(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "key")
+	writeNewKey := func() {
+		key, err := age.GenerateHybridIdentity()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte(key.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s, o := subject(), origin()
+	want := func(when, parts string) {
+		if got := strings.Join(o.FindOutdated(s), ", "); got != parts {
+			t.Errorf("%s: got %q, want %q", when, got, parts)
+		}
+	}
+	s.Cluster.Backups[0].IdentityFiles = []string{file}
+	writeNewKey()
+	o.Digests = s.Digests(true)
+	want("with the same key", "")
+	writeNewKey()
+	want("with a new key", "keys in identity_files")
+	s.Cluster.Backups[0].IdentityFiles = []string{"/home/other/key"}
+	want("without the key", "")
+}
+
 func TestCompare(t *testing.T) {
 	for i, test := range []struct {
 		change func(*Subject)
 		want   string
 	}{
 		{func(s *Subject) { s.Cluster.ID, s.Hosts[1].Address = "0xa", "10.0.0.3" }, ""},
-		{func(s *Subject) { s.Cluster.Backups[0].IdentityFiles = []string{"/home/other/key"} }, ""},
+		{func(s *Subject) { s.Cluster.Backups[0].IdentityFiles = []string{"/home/other/key"} }, "backup blocks"}, // the timer does not encrypt
+		{func(s *Subject) { s.Cluster.Backups[0].SkipsEncryption = true }, ""},
 		{func(s *Subject) { s.Hosts[0].Address = "10.0.0.3" }, "members"},
 		{func(s *Subject) {
 			s.Cluster.ID, s.Cluster.Members, s.Cluster.Endpoints = "b", []string{"b"}, []string{"b"}

@@ -91,6 +91,7 @@ backup "nas" {
 }
 
 backup "s3" {
+  encrypt = false
   s3 {
     bucket           = "backups"
     endpoint         = "http://`+storage+`"
@@ -244,7 +245,7 @@ id -un >>"$XDG_STATE_HOME/callers"
 echo '{"Version": 1, "AccessKeyId": "lab", "SecretAccessKey": "%s"}'
 `, len(token), secret)
 	}
-	block := fmt.Sprintf("backup \"s3\" {\ns3 {\nbucket = \"backups\"\nendpoint = \"http://%s\"\nregion = \"us-east-1\"\ncredentials_command = [%q, %q]\n}\n}\n", storage, command, token)
+	block := fmt.Sprintf("backup \"s3\" {\nencrypt = false\ns3 {\nbucket = \"backups\"\nendpoint = \"http://%s\"\nregion = \"us-east-1\"\ncredentials_command = [%q, %q]\n}\n}\n", storage, command, token)
 	if err := errors.Join(os.WriteFile(command, []byte(stub("lab-secret")), 0o700), os.WriteFile(inventory, []byte(readText(t, inventory)+block), 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -131,6 +131,7 @@ backup "nas" {
 }
 
 backup "s3" {
+  encrypt = false
   s3 {
     bucket           = "backups"
     endpoint         = "http://10.240.0.254:7070"

@@ -133,3 +133,22 @@ backup "encrypted" {
     kms_key_id             = "alias/etcd"
   }
 }
+
+backup "no-key" {
+  directory = "/srv/no-key"
+  encrypt   = true
+}
+
+backup "plain" {
+  directory        = "/srv/plain"
+  encrypt          = false
+  recipients       = ["age1xtp5jxxa8gx90ug2s3t8k6l58uzysqhrz6vh2qk5frhtgcy4lq4sdwc2ud"]
+  kubernetes_files = true
+}
+
+backup "identities" {
+  directory        = "/srv/identities"
+  encrypt          = true
+  identity_files   = ["backup.key"]
+  kubernetes_files = true
+}

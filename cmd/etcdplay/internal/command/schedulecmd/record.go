@@ -29,7 +29,8 @@ func Record(ui *console.Console) *cobra.Command {
 		Short: "record every change of a cluster, for a continuous backup",
 		Long: `Watches all keys, and stores the changes in the inventory's backup destinations
 about every ten seconds, until you press Ctrl-C. A restore can then go to any
-recorded moment. It needs no private age key, and changes nothing in the cluster.
+recorded moment. It changes nothing in the cluster, and needs no private age key
+for a destination that has recipients.
 
 Whenever the changes could not be restored without a new backup, it runs
 PLAYBOOK, by default backup, with the values of --var and --vars-file. Gaps and
