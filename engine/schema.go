@@ -117,10 +117,14 @@ func resultsOf(t reflect.Type) ([]Result, error) {
 		}
 		r := Result{Name: tag.name, Type: ct, Doc: sf.Tag.Get("doc"), nullable: sf.Type.Kind() == reflect.Pointer}
 		for _, flag := range tag.flags {
-			if flag != "sensitive" {
+			switch flag {
+			case "sensitive":
+				r.Sensitive = true
+			case "temporary":
+				r.Temporary = true
+			default:
 				return fmt.Errorf("unknown flag %q in its play tag", flag)
 			}
-			r.Sensitive = true
 		}
 		results = append(results, r)
 		return nil

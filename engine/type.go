@@ -222,6 +222,9 @@ type Result struct {
 	Name      string
 	Type      cty.Type
 	Sensitive bool
+	// Temporary says that the result is the path of a file on this machine, which is removed when the command ends.
+	// If a resume still needs the file, it calls Observe again, which has to bring back the same content.
+	Temporary bool
 	Doc       string
 
 	nullable bool // its field is a pointer

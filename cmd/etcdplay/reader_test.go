@@ -20,6 +20,7 @@ var ownFiles = []string{
 	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/", "tasks/internal/testkit/snaptest/",
 	// The state folder and sandboxes.
 	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
+	"tasks/backup/tidy.go", "tasks/internal/data/fetchdir/", "tasks/internal/host/privateetcd/",
 	"cmd/etcdplay/internal/timers/", "tasks/internal/jobs/keys/", "tasks/internal/format/keyset/", "tasks/internal/data/recorder/",
 	"cmd/etcdplay/internal/command/sandboxcmd/fault/", "cmd/etcdplay/internal/command/sandboxcmd/", "cmd/etcdplay/internal/command/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/twin/repair.go",
 	// Files of hosts and of the kernel, and folders that are locked.

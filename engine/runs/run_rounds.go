@@ -80,7 +80,7 @@ func (p *runPhase) resultsOfOmitted(t *engine.Task, address string) cty.Value {
 // refuseToBegin returns the error of a round of a phase that does not begin, because the run is aborted or stopped.
 func (p *runPhase) refuseToBegin(t *engine.Task, address string) error {
 	switch action := p.decideRound(t, address, engine.InPhase).Action; {
-	case action == next.Restore, action == next.ReadAgain:
+	case action == next.Restore, action == next.ReadAgain, action == next.Provide:
 		return nil
 	case action == next.Close:
 		return errAborted

@@ -153,6 +153,8 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 		return x.takeRecorded(ctx)
 	case next.ReadAgain:
 		return x.readAgain(ctx)
+	case next.Provide:
+		return x.provideAgain(ctx)
 	case next.Close:
 		return cty.NilVal, errAborted
 	}

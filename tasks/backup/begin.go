@@ -21,7 +21,8 @@ func Begin() *engine.Type {
 	return engine.Define(engine.Spec[beginArgs, beginState, beginResults]{
 		Name: "etcd_backup_begin",
 		Doc: "Creates a directory for the run's snapshot on the machine that etcdplay runs on, and removes the snapshots that earlier " +
-			"runs have left there. The newest verified snapshot stays until the new one is stored, if there is enough space.",
+			"runs have left there. The newest verified snapshot stays until the new one is stored, if there is enough space. " +
+			"If the command ends before etcd_backup_done, the snapshot stays only for a resume, or if no destination has it, and encrypted if the destinations are.",
 		Effect: engine.Change, Where: engine.Controller, Retryable: true, Adapts: true, Independent: true,
 		Usual:   engine.Usual{Seconds: 0.1},
 		Observe: observeBegin, Plan: plans.Preparing("make room for the snapshot on this machine", planBegin), Apply: applyBegin, Settle: settleBegin, Verify: verifyBegin,
@@ -33,7 +34,7 @@ type beginArgs struct {
 }
 
 type beginResults struct {
-	Snapshot string `play:"snapshot" doc:"The path for the run's snapshot."`
+	Snapshot string `play:"snapshot,temporary" doc:"The path for the run's snapshot."`
 }
 
 type beginState struct {
@@ -47,7 +48,7 @@ func (s beginState) results() beginResults {
 	return beginResults{Snapshot: filepath.Join(s.Folder, s.Run, snapshotName)}
 }
 
-func observeBegin(_ context.Context, l engine.Look, a beginArgs) (s beginState, err error) {
+func observeBegin(ctx context.Context, l engine.Look, a beginArgs) (s beginState, err error) {
 	s.Run = l.RunID
 	if s.Folder, err = folderOf(l, a.Dir); err != nil {
 		return s, err
@@ -56,6 +57,12 @@ func observeBegin(_ context.Context, l engine.Look, a beginArgs) (s beginState, 
 	s.Exists = err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, err
+	}
+	if s.Exists { // the run is resumed
+		if err := claimSnapshot(l, s.results().Snapshot); err != nil {
+			return s, err
+		}
+		reopenSnapshot(ctx, l, s.results().Snapshot)
 	}
 	all, err := localSnapshots(s.Folder, s.Run)
 	if err != nil {
@@ -77,7 +84,10 @@ func planBegin(p engine.Planning, _ beginArgs, s beginState) (engine.Planned, be
 	return planned, s.results()
 }
 
-func applyBegin(_ context.Context, _ engine.Hands, _ beginArgs, s beginState) (beginResults, error) {
+func applyBegin(_ context.Context, h engine.Hands, _ beginArgs, s beginState) (beginResults, error) {
+	if err := claimSnapshot(h.Look, s.results().Snapshot); err != nil {
+		return beginResults{}, engine.Definite(err)
+	}
 	if err := os.MkdirAll(filepath.Join(s.Folder, s.Run), 0o700); err != nil {
 		return beginResults{}, engine.Definite(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/sourcename"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -26,9 +27,9 @@ func Fetch() *engine.Type {
 		Name: "etcd_backup_fetch",
 		Doc: "Reads a backup of the cluster, decrypts and checks it, and keeps the snapshot in etcdplay's state directory on this machine. " +
 			"With at, it builds the snapshot of that moment from a backup and the segments of a continuous backup. " +
-			"The plan reads it too, so that the run, also when it is resumed, does not download it again. The snapshot has all data of etcd, " +
-			"including secrets: its mode is 0600, and it is removed when the run has succeeded.",
-		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour, Volatile: true,
+			"The snapshot has all data of etcd, including secrets: its mode is 0600, and it is removed when the command ends. " +
+			"A saved plan reads the same backup again, and so does a resume that still needs it.",
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.FetchesBackup,
 		Check: checkFetch, Observe: observeFetch, Report: reportFetch, Plan: planFetch,
 	})
@@ -45,7 +46,7 @@ type fetchArgs struct {
 }
 
 type fetchResults struct {
-	Path     string `play:"path" doc:"The path of the snapshot on this machine."`
+	Path     string `play:"path,temporary" doc:"The path of the snapshot on this machine, until the command ends."`
 	Place    string `play:"place" doc:"The name of the backup destination that has the backup."`
 	Name     string `play:"name" doc:"The name of the backup. With at, it is the backup that the snapshot was built from."`
 	SHA256   string `play:"sha256" doc:"The SHA-256 of the snapshot."`
@@ -106,7 +107,9 @@ func fetchBelow(ctx context.Context, l engine.Look, a fetchArgs, parent string) 
 	if err != nil {
 		return fetched{}, err
 	}
-	dir.removeOld(time.Now())
+	if err := fetchdir.Hold(l.Kept, dir.choicePath(l.RunID, a)); err != nil {
+		return fetched{}, err
+	}
 	// A run uses what its plan has shown, and not a backup that is newer or better reached since.
 	file := dir.choicePath(l.RunID, a)
 	f, again := recall(file)
@@ -223,13 +226,13 @@ func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.Back
 	for _, b := range c.copies {
 		f := fetched{Backup: b, Path: d.path(b), Notes: c.notes, Doubts: c.doubts}
 		p := places[slices.IndexFunc(places, func(p engine.BackupPlace) bool { return p.Name == b.Place })]
-		if d.has(ctx, l, b) {
-			if _, _, err := identitiesFor(p, b); err != nil {
-				f.Notes = append(f.Notes, "this is the decrypted copy of an earlier plan. Without it, the backup could not be read: "+oneLine(err))
-			}
+		if err := fetchdir.Hold(l.Kept, f.Path); err != nil {
+			return f, err
+		}
+		if _, _, err := identitiesFor(p, b); err == nil && d.has(ctx, l, b) {
 			return f, nil
 		}
-		if err := d.checkSpace(b.Snapshot.Size); err != nil {
+		if err := d.checkSpace(l, b.Snapshot.Size); err != nil {
 			return f, err
 		}
 		l.Say("loading backup %s from %s, %s", b.Name, b.Place, size.Format(b.Object.Size))
@@ -311,7 +314,7 @@ func IsChoice(text string) bool {
 }
 
 // FetchSnapshot does what etcd_backup_fetch does. It returns the path of the snapshot, below l.StateDir,
-// and what the operator has to know about the choice. For the name at:MOMENT, b is the backup that the
+// which stays until l.Kept is closed and Tidy is called, and what the operator has to know about the choice. For the name at:MOMENT, b is the backup that the
 // snapshot was built from, but with the Snapshot, TotalKeys, Revision and Taken of that moment.
 func FetchSnapshot(ctx context.Context, l engine.Look, name string) (path string, b Backup, notes []string, err error) {
 	s, err := FetchSource(ctx, l, name, l.StateDir)

@@ -15,6 +15,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/scratch"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rebuild"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
@@ -83,7 +85,7 @@ func (s fetchSources) buildAgain(ctx context.Context, planned fetched) (fetched,
 		return fetched{}, err
 	}
 	if f.Built.Snapshot != planned.Built.Snapshot {
-		_ = os.Remove(f.Path) // or removeOld does it
+		_ = os.Remove(f.Path) // or Tidy does it
 		return fetched{}, fmt.Errorf("the snapshot of revision %d differs from the one in the plan, because backup %s or its segments have changed; start a new run", end.revision, f.Name)
 	}
 	return planned, nil
@@ -160,7 +162,7 @@ func (s fetchSources) findLastGood(ctx context.Context, failures []error, shorte
 		f, failed := s.follow(ctx, way)
 		noteBreaks(failed)
 		if f != nil {
-			_ = os.Remove(f.Path) // or removeOld does it
+			_ = os.Remove(f.Path) // or Tidy does it
 			last = edge{moment{f.Built.Revision, f.Built.Time}, f.Name}
 		}
 	}
@@ -179,23 +181,23 @@ func (e *brokenChain) Error() string {
 
 // buildFrom leaves only the snapshot. The decrypted backup and records are removed.
 func (s fetchSources) buildFrom(ctx context.Context, way route, base segment.Base) (fetched, error) {
-	scratch, err := os.MkdirTemp(string(s.dir), "building-")
+	work, err := scratch.New(string(s.dir), "building")
 	if err != nil {
 		return fetched{}, err
 	}
-	defer os.RemoveAll(scratch) // or removeOld does it
-	f, err := s.fetchBase(ctx, base, fetchDir(scratch))
+	defer work.Close() // or Tidy does it
+	f, err := s.fetchBase(ctx, base, fetchDir(work.Path))
 	if err != nil {
 		return fetched{}, err
 	}
 	f.Notes = slices.Concat(way.notes, f.Notes)
 	f.Doubts = slices.Clone(way.doubts)
-	q := rebuild.Request{Snapshot: f.Path, Records: filepath.Join(scratch, "records"), To: filepath.Join(scratch, "built.db")}
+	q := rebuild.Request{Snapshot: f.Path, Records: filepath.Join(work.Path, "records"), To: filepath.Join(work.Path, "built.db")}
 	ends, err := s.fetchRecords(ctx, way, &f, q.Records)
 	if err != nil {
 		return fetched{}, err
 	}
-	if err := s.dir.checkSpace(f.Snapshot.Size); err != nil {
+	if err := s.dir.checkSpace(s.look, f.Snapshot.Size); err != nil {
 		return fetched{}, err
 	}
 	q.Revision = f.Built.Revision
@@ -215,6 +217,9 @@ func (s fetchSources) buildFrom(ctx context.Context, way route, base segment.Bas
 	f.Built.Snapshot = Sum{Size: a.Size, SHA256: a.SHA256}
 	f.Built.Keys, f.Built.Verified, f.Built.UnknownLeases = a.Keys, a.Verified, a.UnknownLeases
 	f.Path = filepath.Join(string(s.dir), fmt.Sprintf("%s.%d.db", base.Name, q.Revision))
+	if err := fetchdir.Hold(s.look.Kept, f.Path); err != nil {
+		return f, err
+	}
 	if err := os.Rename(q.To, f.Path); err != nil {
 		return f, err
 	}
@@ -222,8 +227,8 @@ func (s fetchSources) buildFrom(ctx context.Context, way route, base segment.Bas
 	return f, nil
 }
 
-// fetchBase loads a backup into scratch, unless another plan has left it.
-func (s fetchSources) fetchBase(ctx context.Context, base segment.Base, scratch fetchDir) (fetched, error) {
+// fetchBase loads a backup into work, unless another task has fetched it.
+func (s fetchSources) fetchBase(ctx context.Context, base segment.Base, work fetchDir) (fetched, error) {
 	c, err := chooseNamed(s.backups, base.Name)
 	if err != nil {
 		return fetched{}, err
@@ -231,7 +236,7 @@ func (s fetchSources) fetchBase(ctx context.Context, base segment.Base, scratch 
 	if s.dir.has(ctx, s.look, c.copies[0]) {
 		return s.dir.fetch(ctx, s.look, s.places, c)
 	}
-	return scratch.fetch(ctx, s.look, s.places, c)
+	return work.fetch(ctx, s.look, s.places, c)
 }
 
 // fetchRecords writes the records that follow the backup of f to a new file, and adds what it has found to f.

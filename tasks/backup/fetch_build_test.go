@@ -178,8 +178,10 @@ func TestFetchMoment(t *testing.T) {
 	if info, err := os.Stat(f.Path); err != nil || info.Mode() != 0o600 {
 		t.Errorf("got %v, %v, want a file with mode 0600", info, err)
 	}
-	RemoveFetched(p.look.StateDir, p.look.RunID)
-	if left, _ := os.ReadDir(filepath.Dir(f.Path)); len(left) > 0 {
+	if err := Tidy(p.look.StateDir); err != nil {
+		t.Fatal(err)
+	}
+	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(f.Path), "*.db")); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -165,7 +166,7 @@ func (r *partReader) open(ctx context.Context, name string) *placeReader {
 	if r.opened[name] == nil {
 		p := *lists.Find(r.places, func(p engine.BackupPlace) bool { return p.Name == name })
 		place := &placeReader{}
-		place.keys, _ = readIdentities(p.IdentityFiles) // a key that is needed and not read is reported with its segment
+		place.keys, _ = agekeys.Read(p.IdentityFiles) // a key that is needed and not read is reported with its segment
 		if reader, err := store.Open(ctx, r.look, locateSegments(p, r.look.Cluster.Name)); err != nil {
 			place.err = err
 		} else {

@@ -53,15 +53,11 @@ func TestFetch(t *testing.T) {
 		t.Errorf("the same run: got %+v, %v", again, err)
 	}
 
-	// It is removed with the run that used it, and so is what others have left long ago.
-	old := filepath.Join(filepath.Dir(f.Path), "old.db")
-	writeFile(t, old, nil)
-	if err := os.Chtimes(old, time.Time{}, time.Now().Add(-unusedFor-time.Minute)); err != nil {
+	// Once no command holds it, the directory has only the choices of the two plans stay.
+	if err := Tidy(state); err != nil {
 		t.Fatal(err)
 	}
-	RemoveFetched(state, "run1")
-	RemoveFetched(state, "run2")
-	if left := namesIn(t, filepath.Dir(f.Path)); len(left) != 1 {
+	if left := namesIn(t, filepath.Dir(f.Path)); len(left) != 3 || exists(f.Path) {
 		t.Errorf("left: %v", left)
 	}
 }
@@ -91,7 +87,9 @@ func TestFetchAsPlanned(t *testing.T) {
 
 	// A damaged backup is refused, and the next older backup is named.
 	writeFile(t, filepath.Join(folder, newer.File), make([]byte, newer.Object.Size))
-	RemoveFetched(state, "run2")
+	if err := Tidy(state); err != nil {
+		t.Fatal(err)
+	}
 	_, err = b.fetchIn(t, state, "run3", "latest")
 	wantError(t, err, newer.Name, "damaged", "The next older backup is "+x.Name)
 
@@ -130,7 +128,7 @@ func TestFetchRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, d.checkSpace(1<<60), "XDG_STATE_HOME")
+	wantError(t, d.checkSpace(l, 1<<60), "XDG_STATE_HOME")
 }
 
 // TestFetchedIsReadOnce changes a file in a way that only a new reading can notice.
@@ -153,6 +151,9 @@ func TestFetchedIsReadOnce(t *testing.T) {
 	}
 	if useIfIntact(t.Context(), &engine.Kept{}, file, want) {
 		t.Error("a later command has not noticed the change")
+	}
+	if err := os.Chtimes(file, time.Time{}, info.ModTime().Add(time.Second)); err != nil {
+		t.Fatal(err)
 	}
 	if useIfIntact(t.Context(), command, file, want) {
 		t.Error("the same command has not noticed a new modification time")

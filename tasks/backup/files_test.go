@@ -13,6 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 )
 
 var someFiles = []hostFile{{"node1", conn.Info{Path: "/etc/kubernetes/pki/ca.key", Mode: 0o600}, []byte("the key")}}
@@ -24,7 +25,7 @@ func TestFilesWithTar(t *testing.T) {
 	if err := encode(&object, strings.NewReader("the snapshot"), recipients, someFiles); err != nil {
 		t.Fatal(err)
 	}
-	keys, err := readIdentities(keyFiles)
+	keys, err := agekeys.Read(keyFiles)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 
 // A backup begins as a snapshot on this machine, in a folder of its run: DIR/CLUSTER/RUN. It stays
 // there until all places have it, so that resume can continue, and so that there is at least this
-// copy while no place can be reached.
+// copy while no place can be reached. tidy.go encrypts it meanwhile.
 
 const snapshotName = "snapshot.db"
 

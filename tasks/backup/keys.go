@@ -5,15 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 )
 
 // FindRecipients returns the public keys that new backups in a destination are encrypted for: its recipients, or else
@@ -40,24 +38,21 @@ func FindRecipients(p engine.BackupPlace) ([]string, error) {
 func deriveRecipients(files []string) ([]string, error) {
 	const remedy = "write the public keys into recipients in the inventory's backup block; age-keygen -y FILE prints them"
 	for _, file := range files {
-		if info, err := os.Stat(file); err == nil && info.Mode()&fs.ModeNamedPipe != 0 { // plan and run both read it
+		if agekeys.IsPipe(file) { // plan and run both read it
 			return nil, fmt.Errorf("%s in identity_files is a pipe, which can be read only once; %s", file, remedy)
 		}
 	}
-	keys, err := readIdentities(files)
+	keys, err := agekeys.Read(files)
 	if err != nil {
 		return nil, fmt.Errorf("without recipients, backups are encrypted for the keys in identity_files, but %s. To take backups without the private keys, %s", oneLine(err), remedy)
 	}
 	var public []string
 	for _, key := range keys {
-		switch key := key.(type) {
-		case *age.X25519Identity: //lint:ignore SA1019 the keys that users have
-			public = lists.AppendNew(public, key.Recipient().String())
-		case *age.HybridIdentity:
-			public = lists.AppendNew(public, key.Recipient().String())
-		default:
-			return nil, fmt.Errorf("identity_files has a kind of key whose public key etcdplay cannot derive; %s", remedy)
+		recipient, err := agekeys.RecipientOf(key)
+		if err != nil {
+			return nil, fmt.Errorf("%w; %s", err, remedy)
 		}
+		public = lists.AppendNew(public, recipient.String())
 	}
 	if _, err := parseRecipients(public); err != nil {
 		return nil, fmt.Errorf("identity_files has both post-quantum and classic keys, and age encrypts for only one kind at a time. Choose one kind, and %s", remedy)
@@ -95,30 +90,4 @@ func canRead(recipients []age.Recipient, keys []age.Identity) bool {
 	}
 	_, err = age.Decrypt(&text, keys...)
 	return err == nil
-}
-
-// readIdentities reads the private keys in the files. It returns an error for each file without
-// any, and the keys of the others.
-func readIdentities(files []string) ([]age.Identity, error) {
-	var all []age.Identity
-	var errs []error
-	for _, file := range files {
-		text, err := input.Read(input.Key, file)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		keys, err := age.ParseIdentities(bytes.NewReader(text))
-		switch {
-		case err == nil:
-			all = append(all, keys...)
-		case bytes.HasPrefix(text, []byte("age-encryption.org/")), bytes.HasPrefix(text, []byte("-----BEGIN AGE ENCRYPTED FILE")):
-			errs = append(errs, fmt.Errorf("%s is protected by a passphrase; decrypt it with age -d into a file that only you can read, and use that file", file))
-		case bytes.HasPrefix(text, []byte("-----BEGIN ")):
-			errs = append(errs, fmt.Errorf("%s is not an age key, but a key for another program; use the file that age-keygen wrote", file))
-		default:
-			errs = append(errs, fmt.Errorf("%s has no age private key, or a damaged one; each line must be a comment, or a complete key as age-keygen writes it", file)) // err quotes the key
-		}
-	}
-	return all, errors.Join(errs...)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"filippo.io/age"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 )
 
 // TestPastedKey reads a private key as it is after a copy from a password manager or from YAML.
@@ -18,7 +20,7 @@ func TestPastedKey(t *testing.T) {
 	if err := os.WriteFile(file, []byte("\uFEFF  # a comment\r\n  "+key.String()+" \r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if keys, err := readIdentities([]string{file}); err != nil || !canRead([]age.Recipient{key.Recipient()}, keys) {
+	if keys, err := agekeys.Read([]string{file}); err != nil || !canRead([]age.Recipient{key.Recipient()}, keys) {
 		t.Errorf("got %d keys, %v", len(keys), err)
 	}
 }

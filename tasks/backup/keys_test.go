@@ -10,6 +10,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 )
 
 func TestFindRecipients(t *testing.T) {
@@ -74,7 +75,7 @@ func TestEncryptsForIdentities(t *testing.T) {
 	b.unpack(t, got)
 
 	d, err := Recording{}.openDestination(b.look(), b.place)
-	keys, _ := readIdentities(b.place.IdentityFiles)
+	keys, _ := agekeys.Read(b.place.IdentityFiles)
 	if err != nil || !canRead(d.Recipients, keys) {
 		t.Errorf("the recorder encrypts for %v: %v", d.Recipients, err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -107,7 +108,7 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 	if s.Size, err = sizeOf(a.Snapshot); err != nil {
 		return s, err
 	}
-	if s.Size >= 0 {
+	if s.Size >= 0 || exists(snaprecord.PackedMark(a.Snapshot)) {
 		r, trial, err := snaprecord.Read(a.Snapshot)
 		if err == nil {
 			s.Record, s.Trial = &r, trial
@@ -127,7 +128,7 @@ func lacksMatchingKey(p engine.BackupPlace) bool {
 	if err != nil || len(recipients) == 0 {
 		return false
 	}
-	keys, _ := readIdentities(p.IdentityFiles) // usually they are elsewhere
+	keys, _ := agekeys.Read(p.IdentityFiles) // usually they are elsewhere
 	return len(keys) > 0 && !canRead(recipients, keys)
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 )
 
@@ -54,7 +56,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err := writeBytes(ctx, w, recordName(r.Cluster, r.Name), append(text, '\n')); err != nil {
 		return storeResults{}, err
 	}
-	return s.results(r, true), removePacked(file)
+	return s.results(r, true), errors.Join(markStored(a), removePacked(file))
 }
 
 func writeBytes(ctx context.Context, w store.Writer, name string, content []byte) error {
@@ -68,8 +70,17 @@ func packedFile(a storeArgs) string { return a.Snapshot + "." + url.PathEscape(a
 // packOnce packs the snapshot, unless an interrupted attempt has done so.
 func packOnce(ctx context.Context, l engine.Look, a storeArgs, s storeState, file string, place engine.BackupPlace) (packed, error) {
 	want := savedSum(*s.Record)
-	if p, ok := findPacked(ctx, file, want, place.Recipients); ok && (Record{Files: p.Files}).HasFiles() == place.KubernetesFiles {
-		return p, nil
+	earlier, isPacked := findPacked(ctx, file, want, place.Recipients)
+	lacksFiles := (Record{Files: earlier.Files}).HasFiles() != place.KubernetesFiles
+	switch hasSnapshot := s.Size >= 0; {
+	case isPacked && !lacksFiles:
+		return earlier, nil
+	case isPacked && !hasSnapshot:
+		earlier.Files = cmp.Or(earlier.Files, &Files{Missing: []string{"any host: the snapshot was encrypted when the run stopped, before they were read"}})
+		return earlier, nil
+	case !hasSnapshot:
+		return packed{}, fmt.Errorf("the snapshot of this run is left only encrypted, not for the present keys of %s, and identity_files cannot decrypt it. Take a new backup: %s",
+			place.Name, advice.Run("backup"))
 	}
 	var files []hostFile
 	var index *Files

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -85,7 +86,7 @@ func identitiesFor(p engine.BackupPlace, b Backup) (keys []age.Identity, unread,
 		return nil, nil, fmt.Errorf("it is encrypted; set identity_files = [\"FILE\"] in the inventory's backup block %q, with a file that has the private key for %s",
 			p.Name, strings.Join(b.Recipients, " or "))
 	}
-	keys, unread = readIdentities(p.IdentityFiles)
+	keys, unread = agekeys.Read(p.IdentityFiles)
 	if len(keys) == 0 {
 		return nil, nil, fmt.Errorf("it is encrypted, and identity_files has no key: %w", unread)
 	}

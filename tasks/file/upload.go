@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -315,6 +316,9 @@ func openAt(file string, offset int64) (io.ReadCloser, error) {
 // settleUpload relies on WriteFile writing the whole file or nothing.
 func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploadState) (engine.Settlement, uploadResults, error) {
 	now, err := observeUpload(ctx, l, a)
+	if errors.Is(err, fs.ErrNotExist) && a.SHA256 != nil { // the source is gone, as a fetched backup is in an abort
+		now, err = observeWithoutSource(ctx, l, a)
+	}
 	r := uploadResults{Changed: true, Path: a.Path, SHA256: now.Want}
 	switch {
 	case err != nil:
@@ -325,6 +329,17 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil
+}
+
+// observeWithoutSource compares the file on the host with the expected checksum alone.
+func observeWithoutSource(ctx context.Context, l engine.Look, a uploadArgs) (s uploadState, err error) {
+	s.Want = *a.SHA256
+	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil || !s.Exists || !s.Mode.IsRegular() {
+		return s, err
+	}
+	sum, _, err := sumOnHost(ctx, l, l.Host, a.Path)
+	s.SHA256 = secret.Sum(sum)
+	return s, err
 }
 
 func verifyUpload(ctx context.Context, l engine.Look, a uploadArgs, r uploadResults) error {

@@ -333,19 +333,12 @@ func (t *Tool) removeOlder(ctx context.Context, h conn.Host) {
 // Here runs a verb in a separate process on this machine, which ends with this process.
 // It is for tasks without a host, and for verbs that isolate work that may crash.
 func Here(ctx context.Context, verb string, q, a any) error {
-	file, err := hostFile()
+	cmd, err := Prepare(ctx, verb, q)
 	if err != nil {
 		return err
 	}
-	req, err := encodeRequest(q)
-	if err != nil {
-		return err
-	}
-	cmd := exec.CommandContext(ctx, file, Command, verb)
-	cmd.Args[0] = os.Args[0]
 	var stdout, stderr strings.Builder
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(string(req)), &stdout, &stderr
-	EndWithParent(cmd)
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	debug.FreeOSMemory() // this process only waits, and the other one may need much
 	err = cmd.Run()
 	switch {
@@ -355,4 +348,20 @@ func Here(ctx context.Context, verb string, q, a any) error {
 		return err
 	}
 	return decodeAnswer(verb, cmd.ProcessState.ExitCode(), []byte(stdout.String()), []byte(stderr.String()), a)
+}
+
+// Prepare returns the process that Here would run, for a verb that is stopped instead of awaited.
+func Prepare(ctx context.Context, verb string, q any) (*exec.Cmd, error) {
+	file, err := hostFile()
+	if err != nil {
+		return nil, err
+	}
+	req, err := encodeRequest(q)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, file, Command, verb)
+	cmd.Args[0], cmd.Stdin = os.Args[0], strings.NewReader(string(req))
+	EndWithParent(cmd)
+	return cmd, nil
 }

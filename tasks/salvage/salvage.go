@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/assemble"
 )
@@ -88,12 +89,12 @@ func isInside(resolved, dir string) bool {
 
 // produce works in a directory beside the snapshot, since /tmp is often in memory.
 func produce(ctx context.Context, l engine.Look, o Options, reportPath string) (r Report, err error) {
-	scratch, err := os.MkdirTemp(filepath.Dir(o.To), "etcdplay-salvage-")
+	work, err := scratch.New(filepath.Dir(o.To), "salvage")
 	if err != nil {
 		return r, err
 	}
-	defer func() { err = cmp.Or(err, removeScratch(scratch)) }()
-	q := assemble.Request{Etcd: o.Etcd, KeepLater: o.KeepLater, Scratch: scratch, To: filepath.Join(scratch, "salvaged.db")}
+	defer func() { err = cmp.Or(err, work.Close()) }()
+	q := assemble.Request{Etcd: o.Etcd, KeepLater: o.KeepLater, Scratch: work.Path, To: filepath.Join(work.Path, "salvaged.db")}
 	notes, err := copyData(ctx, l, o, &q)
 	if err != nil {
 		return r, err
@@ -113,14 +114,6 @@ func produce(ctx context.Context, l engine.Look, o Options, reportPath string) (
 		return r, err
 	}
 	return r, journal.SyncDir(filepath.Dir(o.To))
-}
-
-func removeScratch(dir string) error {
-	if os.RemoveAll(dir) == nil {
-		return nil
-	}
-	time.Sleep(time.Second) // after an interruption, the private etcd may have created one more file
-	return os.RemoveAll(dir)
 }
 
 // assembleHere shows the progress of the process that does the work.

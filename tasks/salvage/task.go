@@ -6,14 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -24,8 +24,8 @@ func Types() []*engine.Type {
 		Name: "etcd_salvage",
 		Doc: "Does what etcdplay salvage does for the data directory of a member, and keeps the snapshot in etcdplay's state directory on this machine. " +
 			"The host is only read. Its etcd may be in a restart loop, but must not keep running. " +
-			"The plan already does the work, and the run uses the same file, also when it is resumed. The snapshot has all data of etcd, " +
-			"including secrets: its mode is 0600, and it is removed when the run has succeeded.",
+			"The plan already does the work, and the run uses the same file. The snapshot has all data of etcd, including secrets: its mode is 0600, " +
+			"and it is removed when the command ends. An open run keeps it for a resume, encrypted if the backups are and this machine has their key.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour,
 		Usual:   engine.Usual{Seconds: 0.1, PerGiB: 2},
 		Observe: observeTask, Report: reportTask, Plan: planTask,
@@ -38,7 +38,7 @@ type taskArgs struct {
 }
 
 type taskResults struct {
-	Path            string   `play:"path" doc:"The path of the snapshot on this machine."`
+	Path            string   `play:"path,temporary" doc:"The path of the snapshot on this machine, until the command ends."`
 	SHA256          string   `play:"sha256" doc:"The SHA-256 of the snapshot."`
 	Complete        bool     `play:"complete" doc:"Whether the result is complete up to some revision. That does not mean that nothing is lost."`
 	Verdict         string   `play:"verdict" doc:"The result in words, such as: complete up to revision 4711, with 120 keys."`
@@ -51,43 +51,58 @@ type taskResults struct {
 }
 
 func observeTask(ctx context.Context, l engine.Look, a taskArgs) (Report, error) {
-	if !filepath.IsAbs(l.StateDir) {
-		return Report{}, errors.New("this command has no state directory to keep a salvaged snapshot in")
-	}
 	if a.Host == "" {
 		return Report{}, errors.New("host is empty. Name the host of a member")
 	}
-	backup.RemoveFetched(l.StateDir, "") // what old plans have left
-	// Files named RUN.JOB*.keys stay while the run can be resumed. backup.RemoveFetched removes them after it.
 	host := sha256.Sum256([]byte(l.Cluster.Name + "\n" + a.Host))
-	stem := filepath.Join(l.StateDir, "fetched", fmt.Sprintf("%s.salvage-%x", l.RunID, host[:4]))
-	o := Options{Host: a.Host, Dir: l.Cluster.On(a.Host).DataDir, To: stem + ".db.keys"}
-	r, err := produceOnce(ctx, l, o, stem+".report.keys")
+	stem, err := fetchdir.Claim(l, fmt.Sprintf(".salvage-%x", host[:4]))
+	if err != nil {
+		return Report{}, err
+	}
+	snapshot, reportPath := stem+".db"+fetchdir.KeptEnding, stem+".report"+fetchdir.KeptEnding
+	r, err := readKept(ctx, l, snapshot, reportPath)
+	if errors.Is(err, fs.ErrNotExist) {
+		r, err = produceKept(ctx, l, a, snapshot, reportPath)
+	}
+	r.Doubtful = nil // a run records what it has observed, and must not record a user's key
+	return r, err
+}
+
+// readKept returns what the plan has shown, whatever has become of the host's data. The error wraps fs.ErrNotExist
+// if there is no such plan.
+func readKept(ctx context.Context, l engine.Look, snapshot, reportPath string) (r Report, err error) {
+	if err := fetchdir.Reopen(l, reportPath); err != nil {
+		return r, err
+	}
+	text, err := os.ReadFile(reportPath)
+	if err != nil {
+		return r, err
+	}
+	if err := fetchdir.Reopen(l, snapshot); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return r, err
+	}
+	err = json.Unmarshal(text, &r)
+	if r.Snapshot = snapshot; err != nil || !hasSnapshot(ctx, r) {
+		return r, fmt.Errorf("the snapshot that the plan has salvaged, %s, is missing or has changed. Start a new run", snapshot)
+	}
+	return r, nil
+}
+
+func produceKept(ctx context.Context, l engine.Look, a taskArgs, snapshot, reportPath string) (Report, error) {
+	o := Options{Host: a.Host, Dir: l.Cluster.On(a.Host).DataDir, To: snapshot + ".new"}
+	r, err := produce(ctx, l, o, reportPath+".new")
 	if err != nil {
 		return Report{}, err
 	}
 	if !r.Complete && !a.AllowPartial {
-		refusal := fmt.Errorf("the data of %s can be salvaged only in part: %s. Run %s, which says what is lost and how to restore the rest",
+		return Report{}, fmt.Errorf("the data of %s can be salvaged only in part: %s. Run %s, which says what is lost and how to restore the rest",
 			a.Host, strings.Join(r.Problems, "; "), advice.Inline("salvage", o.source(), "-o", "salvaged.db"))
-		return Report{}, errors.Join(refusal, os.Remove(o.To), os.Remove(stem+".report.keys"))
 	}
-	r.Doubtful = nil // a run records what it has observed, and must not record a user's key
-	return r, nil
-}
-
-// produceOnce returns what the plan has shown, whatever has become of the host's data.
-func produceOnce(ctx context.Context, l engine.Look, o Options, reportPath string) (r Report, err error) {
-	text, err := os.ReadFile(reportPath)
-	if err == nil && json.Unmarshal(text, &r) == nil {
-		if !hasSnapshot(ctx, r) {
-			return r, fmt.Errorf("the snapshot that the plan has salvaged, %s, is missing or has changed. Start a new run", r.Snapshot)
-		}
-		return r, nil
+	if err := fetchdir.Keep(l.Cluster, o.To, snapshot); err != nil {
+		return Report{}, err
 	}
-	if err := os.MkdirAll(filepath.Dir(o.To), 0o700); err != nil {
-		return r, err
-	}
-	return produce(ctx, l, o, reportPath)
+	r.Snapshot = snapshot
+	return r, fetchdir.Keep(l.Cluster, reportPath+".new", reportPath)
 }
 
 func hasSnapshot(ctx context.Context, r Report) bool {

@@ -24,6 +24,11 @@ var (
 	added = flag.String("added", "", "file that lists the names that were exported since; without it, any may be")
 )
 
+// removed lists the released names that were removed on purpose. The manual has never shown them.
+const removed = `
+tasks/backup: RemoveFetched: removed
+`
+
 func TestCompatible(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{Dir: "../..", Mode: packages.NeedName | packages.NeedFiles | packages.NeedTypes}, "./...")
 	if err != nil || packages.PrintErrors(loaded) > 0 {
@@ -53,6 +58,7 @@ func TestCompatible(t *testing.T) {
 			text := strings.TrimPrefix(old.Path(), module+"/") + ": " + c.Message
 			name, isAddition := strings.CutSuffix(text, ": added")
 			switch {
+			case slices.Contains(strings.Split(removed, "\n"), text):
 			case !c.Compatible:
 				t.Error(text)
 			case isAddition:

@@ -15,6 +15,8 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/server"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/scratch"
+	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
 // Options say how a site's etcdplay differs from the released one.
@@ -49,8 +51,17 @@ func run(o Options, args []string, stdin io.Reader, stdout, stderr io.Writer, en
 func execute(ui *console.Console, root *cobra.Command, args []string) error {
 	if cmd, _, err := root.Find(args); err == nil && !cmd.Hidden {
 		defer ui.FillSilences(cmd.CommandPath())()
+		defer tidy(ui)
 	}
 	return root.Execute()
+}
+
+// tidy removes the plain data that killed commands have left. It comes last, so that a resume can still use its own files.
+func tidy(ui *console.Console) {
+	scratch.Sweep(os.TempDir())
+	if state, err := ui.Site.StateDir(); err == nil {
+		_ = backup.Tidy(state) // the commands that plan or run report what stays
+	}
 }
 
 // normalizeFlags turns -check and -diff, as gofmt and terraform write them, into

@@ -55,6 +55,7 @@ const (
 
 	Restore   Action = "restore"
 	ReadAgain Action = "read again"
+	Provide   Action = "provide its file again"
 	Settle    Action = "settle"
 	Run       Action = "run"
 

@@ -27,6 +27,7 @@ func (w Walk) Task(t *engine.Task) Decision {
 //
 //   - Restore: the round is done, and its results come from the run journal.
 //   - ReadAgain: the round is a reading that is done, and its results may be out of date.
+//   - Provide: the round is done, and a later task needs its temporary file. Then its results are restored.
 //   - Settle: an earlier process has begun the change, so the live system has to show whether it took effect. If it
 //     did not, the round is run. In the tasks of a phase, an abort stops there instead.
 //   - Close: an abort stops here. AfterStop follows.
@@ -37,6 +38,8 @@ func (w Walk) Round(t *engine.Task, address string, place engine.Place) Decision
 	switch {
 	case isDone && done.Status == outcome.OK && w.isOutdated(t) && w.State.IsStillNeeded(w.Program, w.Prefix, t):
 		return Decision{Action: ReadAgain, Reason: "a later task needs the present state"}
+	case isDone && w.needsTemporary(t, address):
+		return Decision{Action: Provide, Reason: "the file has ended with its command"}
 	case isDone:
 		return Decision{Action: Restore, Reason: "the round is done"}
 	case isLeftOpen:
@@ -60,6 +63,11 @@ func (w Walk) isOutdated(t *engine.Task) bool {
 	// interruption, and the safety rules read the cluster themselves.
 	asksStoppedCluster := t.Type.Where == engine.Controller && w.State.LeftOnlyVoterDown()
 	return !asksStoppedCluster
+}
+
+func (w Walk) needsTemporary(t *engine.Task, address string) bool {
+	rest := history.Rest{Past: w.State, Program: w.Program, Prefix: w.Prefix}
+	return !w.isHeadingBack() && rest.NeedsTemporary(t, address, w.Closes())
 }
 
 // isHeadingBack reports whether this process goes to the program's way back. The readings before it are not repeated

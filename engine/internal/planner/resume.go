@@ -31,8 +31,12 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	action := w.position().Round(t, r.Address, place).Action
 	isOpen := action == next.Settle
 	switch {
-	case action == next.Restore:
-		if v, ok := w.planRecorded(t, r, f.Done[r.Address], place); ok {
+	case action == next.Restore, action == next.Provide:
+		v, isRecorded := w.planRecorded(t, r, f.Done[r.Address], place)
+		if isRecorded && action == next.Provide {
+			w.provideAgain(ctx, t, r)
+		}
+		if isRecorded {
 			return v, nil
 		}
 	case action == next.Close:

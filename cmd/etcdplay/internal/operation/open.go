@@ -131,10 +131,10 @@ func (op *Operation) openPast(s site.Site) (err error) {
 	return nil
 }
 
-// Close ends the connections, and waits until the notices are sent. It returns warnings about those
-// that were not delivered.
+// Close ends the connections, removes the cluster's plain data from this machine, and waits until the notices are
+// sent. It returns warnings about notices that were not delivered, and about data that stays.
 func (op *Operation) Close() engine.Diagnostics {
 	op.planned, op.plan = true, nil
 	op.Binding.Close()
-	return op.notices.finish(op.failure)
+	return append(op.notices.finish(op.failure), site.Tidy(op.state)...)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
 // Check returns the error with which Run would refuse the plan, so that nobody is asked in vain.
@@ -81,7 +80,6 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 
 // tidyUp follows a run that has succeeded or was closed.
 func (op *Operation) tidyUp(end *Result) {
-	backup.RemoveFetched(op.state, end.RunID)
 	if !op.Rehearsal {
 		op.reviewInventory(end)
 	}

@@ -385,8 +385,11 @@ func newScenarioOn(t *testing.T, o sandbox.Options) *scenario {
 		}
 	})
 	s.box = box
-	// The two members that no playbook here touches.
-	s.client, err = clientv3.New(clientv3.Config{Endpoints: []string{s.clientURL("demo-etcd-1"), s.clientURL("demo-etcd-3")}, DialTimeout: 10 * time.Second})
+	untouched := []string{s.clientURL("demo-etcd-1")} // the members that no playbook here touches
+	if len(box.Hosts()) >= 3 {
+		untouched = append(untouched, s.clientURL("demo-etcd-3"))
+	}
+	s.client, err = clientv3.New(clientv3.Config{Endpoints: untouched, DialTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,13 +2,12 @@ package gather
 
 import (
 	"context"
-	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 	"github.com/etcdplay/etcdplay/tasks/salvage"
 )
@@ -53,19 +52,12 @@ func (g *Reading) TrySalvages(ctx context.Context, hosts []string) {
 }
 
 func (g *Reading) salvage(ctx context.Context, h *facts.Host) (r salvage.Report, err error) {
-	if !filepath.IsAbs(g.look.StateDir) {
-		return r, errors.New("this command has no state directory to work in")
-	}
-	parent := filepath.Join(g.look.StateDir, "fetched") // where a later run removes what a crash has left
-	if err := os.MkdirAll(parent, 0o700); err != nil {
-		return r, err
-	}
-	dir, err := os.MkdirTemp(parent, "reading-")
+	dir, err := fetchdir.NewScratch(g.look.StateDir)
 	if err != nil {
 		return r, err
 	}
-	defer os.RemoveAll(dir)
-	return salvage.Run(ctx, g.look, salvage.Options{Host: h.Name, Dir: h.DataDir, To: filepath.Join(dir, "salvaged.db")})
+	defer dir.Close() // or a later command removes it
+	return salvage.Run(ctx, g.look, salvage.Options{Host: h.Name, Dir: h.DataDir, To: filepath.Join(dir.Path, "salvaged.db")})
 }
 
 func describeSalvage(h *facts.Host, r salvage.Report, now time.Time) sources.Source {

@@ -10,13 +10,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/packing"
@@ -28,12 +28,12 @@ func (s *Source) openBackup(ctx context.Context) error {
 	if s.opener.live != nil {
 		l.Cluster.ID = s.opener.live.Cluster.ID
 	}
-	dir, err := s.opener.makeDirectory()
+	dir, err := fetchdir.NewScratch(l.StateDir)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir) // the open file stays readable
-	fetched, err := backup.FetchSource(ctx, l, s.Name.Text, dir)
+	defer dir.Close() // the open file stays readable
+	fetched, err := backup.FetchSource(ctx, l, s.Name.Text, dir.Path)
 	if err != nil {
 		return err
 	}
@@ -51,18 +51,6 @@ func (s *Source) openBackup(ctx context.Context) error {
 	}
 	s.opener.keep(f)
 	return s.read(ctx, f, title)
-}
-
-// makeDirectory returns a new directory for files that need a name. backup.RemoveFetched removes one that a crash has left.
-func (o *Opener) makeDirectory() (string, error) {
-	if !filepath.IsAbs(o.Look.StateDir) {
-		return "", errors.New("this command has no state directory to unpack a snapshot in")
-	}
-	parent := filepath.Join(o.Look.StateDir, "fetched")
-	if err := os.MkdirAll(parent, 0o700); err != nil {
-		return "", err
-	}
-	return os.MkdirTemp(parent, "reading-")
 }
 
 func (s *Source) openFile(ctx context.Context) error {

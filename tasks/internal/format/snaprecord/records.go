@@ -50,6 +50,10 @@ type Trial struct {
 // TrialPath returns the file with the Trial of a snapshot.
 func TrialPath(path string) string { return path + ".trial.json" }
 
+// PackedMark returns the empty file that says that a missing snapshot was replaced by encrypted copies, when the command
+// of its backup had ended.
+func PackedMark(path string) string { return path + ".encrypted" }
+
 // Read reads the records next to a snapshot on this machine. trial is nil if this very
 // snapshot was not tested successfully. A missing Record is an error that wraps fs.ErrNotExist. The
 // snapshot itself is not read.

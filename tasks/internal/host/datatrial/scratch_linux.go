@@ -9,17 +9,16 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 
+	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 const (
-	scratchPattern = "etcdplay-trial-*"
-	workDir        = "work" // in the scratch directory; it belongs to the owner of the data
-	copyDir        = "copy" // in workDir
+	workDir = "work" // in the scratch directory; it belongs to the owner of the data
+	copyDir = "copy" // in workDir
 
 	// reserve is room for the WAL files that etcd allocates, and for other users of the disk.
 	reserve = 512 << 20
@@ -61,19 +60,19 @@ func listData(dataDir, walDir string) (memberData, error) {
 	return d, nil
 }
 
-// scratch is the temporary directory of one trial.
-type scratch struct {
-	lock *os.File // the directory; it is locked as long as the trial runs
+// workplace is the temporary directory of one trial.
+type workplace struct {
+	*scratch.Dir
 	data memberData
 }
 
-// newScratch creates the directory in /var/tmp, since /tmp is often in memory.
-func newScratch(root onhost.Root, data memberData) (*scratch, error) {
+// newWorkplace creates the directory in /var/tmp, since /tmp is often in memory.
+func newWorkplace(root onhost.Root, data memberData) (*workplace, error) {
 	parent := "/var/tmp"
 	if root != "" {
 		parent = string(root)
 	}
-	removeAbandoned(parent)
+	scratch.Sweep(parent) // before the free space is measured
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(parent, &disk); err != nil {
 		return nil, fmt.Errorf("%s: %w", parent, err)
@@ -82,56 +81,16 @@ func newScratch(root onhost.Root, data memberData) (*scratch, error) {
 	if free < needed {
 		return nil, fmt.Errorf("the test needs %s in %s, which has %s free", size.Format(needed), parent, size.Format(free))
 	}
-	dir, err := os.MkdirTemp(parent, scratchPattern)
-	if err != nil {
-		return nil, err
-	}
-	lock, err := lockDir(dir)
-	if err != nil {
-		return nil, errors.Join(err, os.Remove(dir))
-	}
-	return &scratch{lock, data}, nil
-}
-
-func lockDir(dir string) (*os.File, error) {
-	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
-
-// removeAbandoned removes this user's directories of trials that were killed.
-func removeAbandoned(parent string) {
-	dirs, _ := filepath.Glob(filepath.Join(parent, scratchPattern)) // an error only leaves them
-	for _, dir := range dirs {
-		info, err := os.Lstat(dir)
-		if err != nil || ownerOf(info) != uint32(os.Geteuid()) {
-			continue
-		}
-		if time.Since(info.ModTime()) < time.Minute { // it may be about to be locked
-			continue
-		}
-		if lock, err := lockDir(dir); err == nil {
-			(&scratch{lock: lock}).remove()
-		}
-	}
+	dir, err := scratch.New(parent, "trial")
+	return &workplace{dir, data}, err
 }
 
 func ownerOf(info fs.FileInfo) uint32 { return info.Sys().(*syscall.Stat_t).Uid }
 
-func (s *scratch) work() string { return filepath.Join(s.lock.Name(), workDir) }
-
-func (s *scratch) remove() {
-	_ = os.RemoveAll(s.lock.Name()) // the next trial tries again
-	_ = s.lock.Close()              // nothing was written
-}
+func (s *workplace) work() string { return filepath.Join(s.Path, workDir) }
 
 // fill copies the data, and only then lets its owner enter the directory.
-func (s *scratch) fill(ctx context.Context) error {
+func (s *workplace) fill(ctx context.Context) error {
 	for name, from := range s.data.files {
 		if err := s.copyFile(ctx, from, filepath.Join(s.work(), copyDir, "member", name)); err != nil {
 			return err
@@ -143,10 +102,10 @@ func (s *scratch) fill(ctx context.Context) error {
 	err := filepath.WalkDir(s.work(), func(file string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Lchown(file, int(s.data.owner.Uid), int(s.data.owner.Gid)))
 	})
-	return errors.Join(err, s.lock.Chmod(0o711))
+	return errors.Join(err, os.Chmod(s.Path, 0o711))
 }
 
-func (s *scratch) copyFile(ctx context.Context, from, to string) error {
+func (s *workplace) copyFile(ctx context.Context, from, to string) error {
 	source, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return err

@@ -3,9 +3,7 @@ package datatrial
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -40,39 +38,10 @@ func TestNoVerdictWithoutEtcd(t *testing.T) {
 		must(t, os.WriteFile(root+"/"+c.file, []byte(c.content), 0o755), os.Symlink(c.file, root+"/etcd3"), os.WriteFile(root+"/0.wal", []byte("entries"), 0o600))
 		q := Request{Data: "/", WAL: "/", Binary: "/etcd3", Timeout: time.Minute, MaxBytes: c.maxBytes}
 		got := Try(t.Context(), onhost.Root(root), q, func(output []byte) string { return string(output) })
-		left, err := filepath.Glob(filepath.Join(root, scratchPattern))
+		left, err := filepath.Glob(filepath.Join(root, "etcdplay-*"))
 		if got.Outcome != c.want || !strings.Contains(got.Why, c.says) || len(left) > 0 || err != nil {
 			t.Errorf("%s: got %+v, and %v is left; want outcome %d", name, got, left, c.want)
 		}
-	}
-}
-
-func TestIsolation(t *testing.T) {
-	own, err := os.Readlink("/proc/self/ns/net")
-	must(t, err)
-	cmd := exec.Command("readlink", "/proc/self/ns/net")
-	cmd.SysProcAttr = isolate(syscall.Credential{})
-	got, err := cmd.Output()
-	if errors.Is(err, os.ErrPermission) {
-		t.Skip("this user may not create namespaces")
-	}
-	if err != nil || strings.TrimSpace(string(got)) == own {
-		t.Errorf("got the network %s, %v; want another one than %s", got, err, own)
-	}
-}
-
-func TestKilledTrialIsRemoved(t *testing.T) {
-	parent := t.TempDir()
-	killed, running, other := parent+"/etcdplay-trial-1", parent+"/etcdplay-trial-2", parent+"/other"
-	for _, dir := range []string{killed, running, other} {
-		must(t, os.MkdirAll(dir+"/work", 0o700), os.Chtimes(dir, time.Time{}, time.Now().Add(-time.Hour)))
-	}
-	lock, err := lockDir(running)
-	must(t, err)
-	defer lock.Close()
-	removeAbandoned(parent)
-	if got, err := filepath.Glob(parent + "/*"); !slices.Equal(got, []string{running, other}) {
-		t.Errorf("got %v, %v; want all but %s", got, err, killed)
 	}
 }
 
@@ -84,9 +53,9 @@ func TestGenuineEtcd(t *testing.T) {
 		if err != nil {
 			t.Skipf("needs etcd %s: make etcds", version)
 		}
-		s, err := newScratch("", memberData{owner: syscall.Credential{Uid: 65534, Gid: 65534}})
+		s, err := newWorkplace("", memberData{owner: syscall.Credential{Uid: 65534, Gid: 65534}})
 		must(t, err)
-		t.Cleanup(s.remove)
+		defer s.Close()
 		data := s.work() + "/data"
 		q := Request{Data: data, WAL: data + "/member/wal", Binary: s.work() + "/etcd", Commit: 4, Timeout: time.Minute}
 		must(t, os.Mkdir(s.work(), 0o700), os.WriteFile(q.Binary, binary, 0o755), s.fill(t.Context()))

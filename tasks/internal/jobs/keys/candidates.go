@@ -47,7 +47,6 @@ type candidate struct {
 	// Only one of these is set.
 	deletion *keyset.Deletion
 	backup   *keysource.Source
-	kept     *keptPlan
 	gap      *keyset.Span // in which the keys went missing
 	lost     *sources.Source
 }
@@ -71,8 +70,6 @@ func (s *search) compareUnnamed(ctx context.Context) error {
 		return s.askForSource(doubt, f)
 	}
 	switch {
-	case only.kept != nil:
-		return s.compareKept(ctx, *only.kept)
 	case only.backup != nil:
 		err = s.compareSource(ctx, only.backup)
 		if err == nil && s.later.text != "" {
@@ -109,11 +106,6 @@ func (s *search) findCandidates(ctx context.Context) (f findings, err error) {
 	for i, d := range f.deletions {
 		if d.Missing > 0 {
 			f.candidates = append(f.candidates, describeDeletion(&f.deletions[i]))
-		}
-	}
-	for _, kept := range s.listKept(f.past.Compacted, "") {
-		if err := f.addKept(ctx, kept); err != nil {
-			return f, err
 		}
 	}
 	account, err := s.opener.ReadAccount(ctx)
@@ -270,16 +262,6 @@ func (l loss) describe(where string) string {
 		text += fmt.Sprintf("; it also has %d of the other missing keys, whose values may be older there", l.missing-l.unexplained)
 	}
 	return text
-}
-
-func (f *findings) addKept(ctx context.Context, kept keptPlan) error {
-	returns := f.returns
-	l, err := f.findLoss(ctx, kept.readKeys())
-	if l.unexplained > 0 {
-		text := l.describe(fmt.Sprintf("%s, which the plan %s has kept", kept.Source, kept.look.RunID))
-		f.candidates, f.returns = append(f.candidates, candidate{from: kept.Source.From, text: text, missing: l.unexplained, kept: &kept}), returns
-	}
-	return err
 }
 
 func (f *findings) addBackup(ctx context.Context, b *keysource.Source) error {

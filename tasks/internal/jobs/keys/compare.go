@@ -4,19 +4,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/engine/journal"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/keysource"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
@@ -26,7 +23,8 @@ func compareType() *engine.Type {
 		Name: "etcd_keys_compare",
 		Doc: "Reads the keys below a prefix from the cluster's history, a backup, a snapshot or a data directory, and compares the cluster with them. " +
 			"It does so once for the same arguments: the run uses what its plan has shown. The values to restore are kept in etcdplay's " +
-			"state directory, with mode 0600, until the run has ended. They are neither shown nor recorded.",
+			"state directory, with mode 0600, until the command ends. An open run keeps them for a resume, encrypted if the backups are and this machine " +
+			"has their key. They are neither shown nor recorded.",
 		Effect: engine.Read, Where: engine.Controller, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 0.1}, Purpose: engine.FetchesBackup,
 		Check: checkCompare, Observe: observeCompare, Report: reportCompare, Plan: planCompare,
@@ -107,20 +105,16 @@ func (a compareArgs) makeJob(l engine.Look) string {
 }
 
 func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparison, error) {
-	if !filepath.IsAbs(l.StateDir) {
-		return comparison{}, errors.New("this command has no state directory to keep the values in")
-	}
 	a.From = a.spellSource()
 	job, pattern := a.makeJob(l), a.pattern()
 	if c, err := readComparison(l, job, pattern); err == nil { // else it is made anew, and the engine refuses an ID that is not the plan's
 		return c, nil
 	}
-	backup.RemoveFetched(l.StateDir, "") // what old plans have left
-	choice := locateFile(l, job)
-	if err := os.MkdirAll(filepath.Dir(choice), 0o700); err != nil {
+	unfinished, err := fetchdir.Claim(l, "."+job+".new")
+	if err != nil {
 		return comparison{}, err
 	}
-	s := search{look: l, args: a, opener: &keysource.Opener{Look: l, Pattern: pattern}, file: locateFile(l, job+".new")}
+	s := search{look: l, args: a, opener: &keysource.Opener{Look: l, Pattern: pattern}, file: unfinished}
 	defer s.opener.Close()
 	defer os.Remove(s.file) // it is there only after an error
 	if err := s.run(ctx); err != nil {
@@ -128,13 +122,13 @@ func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparis
 	}
 	s.ID, s.ClusterID = job+"."+makeID(s.Source.String(), s.Source.Sum, string(s.digest)), s.live.Cluster.ID
 	s.Prefix, s.Exact = a.Prefix, a.Exact
-	if err := os.Rename(s.file, locateFile(l, s.ID)); err != nil {
+	if err := fetchdir.Keep(l.Cluster, s.file, locateFile(l, s.ID)); err != nil {
 		return comparison{}, err
 	}
-	if err := keyset.Write(choice, func(yield func(comparison, error) bool) { yield(s.comparison, nil) }); err != nil {
+	if err := keyset.Write(s.file, func(yield func(comparison, error) bool) { yield(s.comparison, nil) }); err != nil {
 		return comparison{}, err
 	}
-	return s.comparison, journal.SyncDir(filepath.Dir(choice))
+	return s.comparison, fetchdir.Keep(l.Cluster, s.file, locateFile(l, job))
 }
 
 func (s *search) run(ctx context.Context) error {
@@ -216,6 +210,7 @@ func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned
 	add("source", c.Source.String())
 	add("chosen", c.Source.Why)
 	add("note", c.Source.Notes...)
+	add("until the next compaction", c.describeCompaction(a))
 	add("warning", slices.DeleteFunc([]string{c.OtherCluster, c.UnusedEncryption}, func(w string) bool { return w == "" })...)
 	add("folder", describeFolders(c.folders)...)
 	add("leased, left out", strings.Join(shortenList(c.names[leased]), ", "))
@@ -226,6 +221,15 @@ func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned
 		add("Kubernetes", kubernetesWarning)
 	}
 	return planned, reportCompare(a, c)
+}
+
+// describeCompaction says how to keep values that only the cluster's history has; "" for other sources.
+func (c comparison) describeCompaction(a compareArgs) string {
+	if c.Source.Name != "" || c.wanted == 0 {
+		return ""
+	}
+	return "a plan does not keep these values. To restore them later, export them now: " +
+		advice.Inline(a.pattern().Words("ls", "--from", c.Source.From, "--values", "--json")...)
 }
 
 func shortenList(all []string) []string {

@@ -68,17 +68,6 @@ func compareKey(then, now keyset.Key, overwrite bool) entry {
 	return e
 }
 
-// readWanted yields the keys whose values a comparison has kept.
-func readWanted(file string) iter.Seq2[keyset.Key, error] {
-	return func(yield func(keyset.Key, error) bool) {
-		for e, err := range keyset.Read[entry](file) {
-			if (e.Wanted || err != nil) && !yield(keyset.Key{Name: e.Name, Value: e.Value, Modified: e.Then}, err) {
-				return
-			}
-		}
-	}
-}
-
 // tally is a comparison without its values.
 type tally struct {
 	names      map[string][]string       // as keyset.Show has them, by state

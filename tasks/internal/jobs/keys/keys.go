@@ -6,9 +6,11 @@
 package keys
 
 import (
-	"path/filepath"
+	"iter"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
 // Types lists the task types of this package.
@@ -17,7 +19,15 @@ func Types() []*engine.Type {
 }
 
 // locateFile returns the path of one of the run's files. The name begins with the job: a digest of the cluster's
-// name and the arguments. backup.RemoveFetched removes them.
+// name and the arguments. Package fetchdir says how long they stay.
 func locateFile(l engine.Look, name string) string {
-	return filepath.Join(l.StateDir, "fetched", l.RunID+"."+name+".keys")
+	return fetchdir.Locate(l.StateDir, l.RunID+"."+name+fetchdir.KeptEnding)
+}
+
+// readFile yields the records in one of the run's files, also if an earlier command has encrypted it.
+func readFile[R any](l engine.Look, name string) iter.Seq2[R, error] {
+	if err := fetchdir.Reopen(l, locateFile(l, name)); err != nil {
+		return keyset.Stream(func(func(R) bool) error { return err })
+	}
+	return keyset.Read[R](locateFile(l, name))
 }

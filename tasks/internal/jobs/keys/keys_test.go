@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/zclconf/go-cty/cty"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -157,23 +156,6 @@ func checkOn(t *testing.T) func(any, error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
-		}
-	}
-}
-
-func TestValuesStayUntilTheRunEnds(t *testing.T) {
-	state, must, old := t.TempDir(), checkOn(t), time.Now().Add(-72*time.Hour)
-	must(nil, os.MkdirAll(filepath.Join(state, "runs", "open"), 0o700))
-	for _, run := range []string{"open", "planned"} {
-		file := locateFile(engine.Look{StateDir: state, RunID: run}, "x")
-		must(nil, os.MkdirAll(filepath.Dir(file), 0o700))
-		must(nil, os.WriteFile(file, nil, 0o600))
-		must(nil, os.Chtimes(file, old, old))
-	}
-	for i, ended := range []string{"another", "open"} {
-		backup.RemoveFetched(state, ended)
-		if left, _ := os.ReadDir(filepath.Join(state, "fetched")); len(left) != 1-i {
-			t.Errorf("after the run %s: got %v, want %d files", ended, left, 1-i)
 		}
 	}
 }

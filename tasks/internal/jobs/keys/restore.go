@@ -102,7 +102,7 @@ func (a restoreArgs) readLeft(l engine.Look) (done progress, left iter.Seq2[entr
 	_, _ = fmt.Sscan(string(text), &done.Restored, &done.Newer)
 	return done, keyset.Stream(func(yield func(entry) bool) error {
 		skip := done.Restored + done.Newer
-		for e, err := range keyset.Read[entry](locateFile(l, a.Comparison)) {
+		for e, err := range readFile[entry](l, a.Comparison) {
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
 				return explainAbsence(err)

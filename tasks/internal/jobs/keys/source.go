@@ -5,10 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -70,17 +66,6 @@ type search struct {
 
 // compareNamed takes exactly the state that the operator has named.
 func (s *search) compareNamed(ctx context.Context, name keysource.Name) error {
-	if name.IsInCluster() {
-		oldest, _, err := s.live.FindRevisions(ctx)
-		if err != nil {
-			return err
-		}
-		for _, kept := range s.listKept(oldest, s.args.From, "") {
-			if kept.Source.From == name.String() {
-				return s.compareKept(ctx, kept)
-			}
-		}
-	}
 	from, err := s.opener.Open(ctx, name)
 	if err != nil {
 		return err
@@ -118,52 +103,9 @@ func (s *search) compare(ctx context.Context, from source, then iter.Seq2[keyset
 	return err
 }
 
-// keptPlan is an earlier plan whose values the cluster has compacted since. So a compaction between the commands plan
-// and run loses nothing.
-type keptPlan struct {
-	comparison
-	look engine.Look // with the plan's ID
-}
-
-func (k keptPlan) readKeys() iter.Seq2[keyset.Key, error] {
-	return readWanted(locateFile(k.look, k.ID))
-}
-
-// listKept returns the plans with one of these values for from, and otherwise the same arguments, newest first.
-// oldest is the first revision that the cluster has.
-func (s *search) listKept(oldest int64, from ...string) (all []keptPlan) {
-	files, _ := os.ReadDir(filepath.Dir(s.file)) // a plan that cannot be read is not a source
-	for _, file := range slices.Backward(files) {
-		for _, text := range from {
-			args, plan := s.args, s.look
-			args.From = text
-			var isOfJob bool
-			if plan.RunID, isOfJob = strings.CutSuffix(file.Name(), "."+args.makeJob(plan)+".keys"); !isOfJob {
-				continue
-			}
-			c, err := readComparison(plan, args.makeJob(plan), s.live.Pattern)
-			isOfHistory := err == nil && c.Source.Name == "" && c.ClusterID == s.live.Cluster.ID
-			if !isOfHistory || c.Source.Revision >= oldest || c.wanted == 0 {
-				continue
-			}
-			if c.Source.From == "" {
-				c.Source.From = fmt.Sprint(c.Source.Revision)
-			}
-			all = append(all, keptPlan{c, plan})
-		}
-	}
-	return all
-}
-
-func (s *search) compareKept(ctx context.Context, kept keptPlan) error {
-	from := kept.Source
-	from.Why, from.Untouched = "the plan "+kept.look.RunID+" has kept these values from before a compaction", from.Revision
-	return s.compare(ctx, from, kept.readKeys())
-}
-
 // readChoice returns what a run has stored of its comparison for a job.
 func readChoice(l engine.Look, job string) (comparison, error) {
-	for c, err := range keyset.Read[comparison](locateFile(l, job)) {
+	for c, err := range readFile[comparison](l, job) {
 		return c, err
 	}
 	return comparison{}, errors.New(locateFile(l, job) + " is empty")
@@ -175,6 +117,6 @@ func readComparison(l engine.Look, job string, p keyset.Pattern) (comparison, er
 	if err != nil {
 		return c, err
 	}
-	c.tally, err = tallyEntries(keyset.Read[entry](locateFile(l, c.ID)), p.Prefix())
+	c.tally, err = tallyEntries(readFile[entry](l, c.ID), p.Prefix())
 	return c, err
 }

@@ -20,7 +20,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/etcdlog"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/privateetcd"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
 )
@@ -28,9 +30,7 @@ import (
 // The private cluster has two members, of which only one is started. It applies the entries that its WAL calls
 // committed, but never becomes leader. So no lease expires, and it writes nothing of its own.
 const (
-	privateName     = "salvage"
-	privatePeer     = "unix://localhost:1"
-	privateCluster  = privateName + "=" + privatePeer + ",absent=unix://localhost:2"
+	privateCluster  = privateetcd.Name + "=" + privateetcd.PeerURL + ",absent=unix://localhost:2"
 	privateData     = "data"
 	privateDatabase = privateData + "/" + ondisk.DatabaseFile
 	privateIndex    = 2 // a restore writes one entry for each member
@@ -119,7 +119,7 @@ func createMember(ctx context.Context, dir string) error {
 	}
 	return etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
 		SnapshotPath: empty, SkipHashCheck: true, OutputDataDir: filepath.Join(dir, privateData), InitialMmapSize: 1 << 20,
-		Name: privateName, PeerURLs: []string{privatePeer}, InitialCluster: privateCluster, InitialClusterToken: privateName,
+		Name: privateetcd.Name, PeerURLs: []string{privateetcd.PeerURL}, InitialCluster: privateCluster, InitialClusterToken: "salvage",
 	})
 }
 
@@ -162,20 +162,17 @@ func (j *job) runEtcd(ctx context.Context, dir string, requests int) error {
 		return err
 	}
 	defer database.Close() // nothing was written
-	running, stop := context.WithCancel(ctx)
-	ended := make(chan string, 1)
-	go func() {
-		ended <- j.etcd.run(running, dir)
-		close(ended)
-	}()
-	defer func() {
-		stop()
-		<-ended
-	}()
+	etcd, err := j.etcd.start(ctx, dir)
+	if err != nil {
+		return fmt.Errorf("starting etcd %s for the replay: %w", j.etcd.version, err)
+	}
+	defer etcd.Stop()
 	var last replayState
 	for changed := time.Now(); !last.isDone; {
 		select {
-		case reason := <-ended:
+		case <-etcd.Ended():
+			end := etcd.Stop()
+			reason := fmt.Sprintf("%s; %.600s", end.ProcessState, etcdlog.FailureIn(end.Output))
 			return cmp.Or(ctx.Err(), fmt.Errorf("etcd %s exited during the replay: %s. Check the free memory and disk space, or pass another binary to the salvage command with --etcd", j.etcd.version, reason))
 		case <-time.After(10 * time.Millisecond):
 		}

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/privateetcd"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/salvage/internal/pages"
@@ -21,7 +22,7 @@ import (
 
 // Verbs lists the operations of this package. Each runs in a process of its own.
 func Verbs() []onhost.Verb {
-	return []onhost.Verb{onhost.Define(Verb, Run), onhost.Define(etcdVerb, runBuiltIn)}
+	return append(privateetcd.Verbs(), onhost.Define(Verb, Run))
 }
 
 // job is one salvage.

@@ -28,10 +28,11 @@ type PracticeMember struct {
 	Token          string          `json:"token"`
 	DataDir        string          `json:"data_dir"` // it must not exist
 	Version        string          `json:"version"`  // of its etcd; "" if that accepts every snapshot
+	// RootHash is the bcrypt hash of the password that root gets. Without it, authentication is off.
+	RootHash []byte `json:"root_hash,omitempty"`
 }
 
-// Seed creates the data directory of the member. Authentication is disabled in it, since the
-// passwords are not known here, and no lease expires soon.
+// Seed creates the data directory of the member. No lease expires soon in it.
 func (m PracticeMember) Seed(ctx context.Context) error {
 	return onhost.Here(ctx, "snapshot-practice", m, &struct{}{})
 }
@@ -44,12 +45,12 @@ type PracticeCopy struct {
 	RootPassword string `json:"root_password"` // in the copy; "" turns authentication off there
 }
 
-// Write writes the copy only if the snapshot is intact and has authentication enabled. problem says why the snapshot
-// itself would refuse the credentials of the real cluster; "" if it would not, or if the password cannot be read.
+// Write writes the copy only if the snapshot is intact, and it or the copy has authentication. problem says why the
+// snapshot itself would refuse the credentials of the real cluster; "" if it would not, or if the password cannot be read.
 func (c PracticeCopy) Write(ctx context.Context, real engine.Cluster) (isWritten bool, problem string, err error) {
 	var status statusAnswer
 	err = onhost.Here(ctx, "snapshot-status", snapfile.StatusRequest{Path: c.Snapshot, Unhashed: c.Unhashed, User: real.Auth.Username}, &status)
-	if err != nil || !status.Auth {
+	if err != nil || (!status.Auth && c.RootPassword == "") {
 		return false, "", ctx.Err() // the restore makes the same check, and reports its error
 	}
 	c.Snapshot = cmp.Or(status.Database, c.Snapshot)

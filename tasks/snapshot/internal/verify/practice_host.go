@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
 	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/protobuf/proto"
@@ -47,7 +48,7 @@ func seedPractice(ctx context.Context, _ onhost.Root, m PracticeMember) (done st
 	if err != nil {
 		return done, err
 	}
-	return done, prepareData(filepath.Join(m.DataDir, ondisk.DatabaseFile))
+	return done, prepareData(filepath.Join(m.DataDir, ondisk.DatabaseFile), m.RootHash)
 }
 
 // copyForPractice writes the copy of a snapshot that was checked.
@@ -69,29 +70,37 @@ func copyForPractice(ctx context.Context, _ onhost.Root, c PracticeCopy) (done s
 	if _, err := io.Copy(io.NewOffsetWriter(to, 0), pages); err != nil {
 		return done, err
 	}
+	var hash []byte
+	if c.RootPassword != "" {
+		if hash, err = bcrypt.GenerateFromPassword([]byte(c.RootPassword), bcrypt.MinCost); err != nil { // the password is random
+			return done, err
+		}
+	}
 	db, err := bbolt.Open(c.To, 0o600, &bbolt.Options{NoSync: true, NoFreelistSync: true})
 	if err != nil {
 		return done, err
 	}
-	if err := cmp.Or(db.Update(c.setCredentials), db.Close()); err != nil {
+	if err := cmp.Or(db.Update(func(tx *bbolt.Tx) error { return setRoot(tx, hash) }), db.Close()); err != nil {
 		return done, err
 	}
 	_, _, err = etcddb.AppendSum(to)
 	return done, err
 }
 
-func (c PracticeCopy) setCredentials(tx *bbolt.Tx) error {
-	if c.RootPassword == "" {
-		return tx.Bucket(schema.Auth.Name()).Put(schema.AuthEnabledKeyName, []byte{0})
+// setRoot turns authentication on, and gives root the password with this hash. Without a hash, it turns it off.
+func setRoot(tx *bbolt.Tx, hash []byte) error {
+	put := func(bucket backend.Bucket, name, value []byte) error {
+		b, err := tx.CreateBucketIfNotExists(bucket.Name())
+		if err != nil {
+			return err
+		}
+		return b.Put(name, value)
 	}
-	hash, err := bcrypt.GenerateFromPassword([]byte(c.RootPassword), bcrypt.MinCost) // the password is random
-	if err != nil {
-		return err
+	if len(hash) == 0 {
+		return put(schema.Auth, schema.AuthEnabledKeyName, []byte{0})
 	}
-	const root = "root"
-	user, err := proto.Marshal(&authpb.User{Name: []byte(root), Password: hash, Roles: []string{root}, Options: &authpb.UserAddOptions{}})
-	if err != nil {
-		return err
-	}
-	return tx.Bucket(schema.AuthUsers.Name()).Put([]byte(root), user)
+	root := []byte("root")
+	user, errUser := proto.Marshal(&authpb.User{Name: root, Password: hash, Roles: []string{"root"}, Options: &authpb.UserAddOptions{}})
+	role, errRole := proto.Marshal(&authpb.Role{Name: root})
+	return cmp.Or(errUser, errRole, put(schema.AuthUsers, root, user), put(schema.AuthRoles, root, role), put(schema.Auth, schema.AuthEnabledKeyName, []byte{1}))
 }

@@ -28,7 +28,7 @@ func Trial() *engine.Type {
 	return engine.Define(engine.Spec[trialArgs, trialState, trialResults]{
 		Name: "etcd_snapshot_trial",
 		Doc: "Verifies a snapshot with a test restore, before anything depends on it. It restores the snapshot into a temporary directory, starts a real etcd " +
-			"there, with its own token and on loopback only, reads revision, number of keys and HashKV, and removes the directory. " +
+			"there, which only this account can reach, reads revision, number of keys and HashKV, and removes the directory. " +
 			"The cluster is not affected. The result is written to PATH.trial.json next to the snapshot. " +
 			"On a machine with a member, the test restore runs with a lower priority, and is the first process that the kernel kills for memory.",
 		Effect: engine.Change, Where: engine.Either, Independent: true, Timeout: progress.DataTimeout,
@@ -44,7 +44,7 @@ type trialArgs struct {
 	Scratch       *string `play:"scratch,abspath,nosecret" doc:"The temporary directory to restore into, which is removed afterwards. It must not exist." default:"one next to the snapshot"`
 	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck bool    `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory." default:"false"`
-	Optional      bool    `play:"optional" doc:"On a machine with a member, warn and leave the snapshot unverified if the memory does not suffice for both. Never set it for a snapshot that is about to be restored." default:"false"`
+	Optional      bool    `play:"optional" doc:"On a machine with a member, warn and leave the snapshot unverified if the memory does not suffice for both. The same holds for the resume of a backup whose snapshot this machine cannot decrypt. Never set it for a snapshot that is about to be restored." default:"false"`
 }
 
 type trialResults struct {
@@ -87,6 +87,8 @@ type trialState struct {
 	Snapshot pathstate.State   `json:"snapshot"`
 	Scratch  pathstate.State   `json:"scratch"`
 	Record   *snaprecord.Trial `json:"record"` // written by this run, for the current snapshot
+	// IsEncrypted says that an optional test has only the encrypted copies of an interrupted backup.
+	IsEncrypted bool `json:"encrypted,omitempty"`
 }
 
 func (a trialArgs) scratchDir(run string) string {
@@ -118,6 +120,13 @@ func observeTrial(ctx context.Context, l engine.Look, a trialArgs) (s trialState
 	if s.Scratch, err = snapfile.Stat(ctx, l, a.scratchDir(l.RunID)); err != nil {
 		return s, err
 	}
+	if a.Optional && !s.Snapshot.Exists {
+		mark, err := snapfile.Stat(ctx, l, snaprecord.PackedMark(a.Path))
+		if err != nil {
+			return s, err
+		}
+		s.IsEncrypted = mark.Exists
+	}
 	beside, err := snapfile.Stat(ctx, l, snaprecord.TrialPath(a.Path))
 	if err != nil || !beside.Exists || !beside.Mode.IsRegular() {
 		return s, err
@@ -128,7 +137,8 @@ func observeTrial(ctx context.Context, l engine.Look, a trialArgs) (s trialState
 	}
 	var r snaprecord.Trial
 	isReadable := json.Unmarshal(b, &r) == nil && r.Format == snaprecord.Format
-	if isReadable && r.Run == l.RunID && r.Snapshot == a.Path && r.Size == s.Snapshot.Size {
+	hasSameSize := r.Size == s.Snapshot.Size || s.IsEncrypted
+	if isReadable && r.Run == l.RunID && r.Snapshot == a.Path && hasSameSize {
 		s.Record = &r
 	}
 	return s, nil
@@ -152,7 +162,7 @@ func planTrial(p engine.Planning, a trialArgs, s trialState) (engine.Planned, tr
 }
 
 func guardTrial(_ string, a trialArgs, s trialState, _ *world.World) (v world.Verdict) {
-	if !s.Snapshot.Looked || s.Record != nil {
+	if !s.Snapshot.Looked || s.Record != nil || s.IsEncrypted {
 		return v
 	}
 	v.Checks = append(v.Checks, plans.Check("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
@@ -167,6 +177,9 @@ func guardTrial(_ string, a trialArgs, s trialState, _ *world.World) (v world.Ve
 func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) (trialResults, error) {
 	if s.Record != nil {
 		return s.results(a), nil
+	}
+	if s.IsEncrypted {
+		return reportUnverified(h, a, "The snapshot was encrypted when the run stopped, and identity_files has no key for it. Take a new backup."), nil
 	}
 	if err := checkTrialBinary(ctx, h, a.Etcd); err != nil {
 		return trialResults{}, engine.Definite(err)
@@ -227,9 +240,12 @@ func reportNoMemory(h engine.Hands, a trialArgs, why string) (trialResults, erro
 	if !a.Optional {
 		return trialResults{}, engine.Definite(fmt.Errorf("%s was not verified. %s, then resume the run", a.Path, why))
 	}
-	warning := why + ", or take backups on a machine without a member."
+	return reportUnverified(h, a, why+", or take backups on a machine without a member."), nil
+}
+
+func reportUnverified(h engine.Hands, a trialArgs, warning string) trialResults {
 	h.Warn("The snapshot is not verified", warning)
-	return trialResults{Path: a.Path, Warning: warning}, nil
+	return trialResults{Path: a.Path, Warning: warning}
 }
 
 // checkTrialBinary refuses a launcher in place of the etcd that a task names, if it names one.

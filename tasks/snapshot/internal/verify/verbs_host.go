@@ -10,20 +10,21 @@ import (
 
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/privateetcd"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/snapfile"
 )
 
 // Verbs lists the operations that verify snapshots and data on a host.
 func Verbs() []onhost.Verb {
-	return []onhost.Verb{
+	return append(privateetcd.Verbs(),
 		onhost.Define("snapshot-status", statusOf),
 		onhost.Define(trialVerb, tryOnHost),
 		onhost.Define(supervisingVerb, superviseTrial),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("snapshot-practice-copy", copyForPractice),
 		onhost.Define("data-dir-trial", tryDataOnHost),
-	}
+	)
 }
 
 func statusOf(ctx context.Context, root onhost.Root, q snapfile.StatusRequest) (a statusAnswer, err error) {

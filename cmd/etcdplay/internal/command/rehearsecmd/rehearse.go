@@ -25,6 +25,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -49,7 +50,7 @@ type rehearsing struct {
 	scrub   *runs.Scrubber       // of the plan against the real hosts; nil if there is none
 	result  rehearsal.Result
 
-	password            string // of root in each further sandbox; "" for a new one
+	password            string // of root in a sandbox with real data; "" for any other
 	hasWrongCredentials bool   // the inventory's do not fit the snapshot to restore
 }
 
@@ -69,9 +70,11 @@ requests to other addresses, and changes to this machine. An exec or download ta
 with in_rehearsal = true runs anyway. A playbook can test run.rehearsal.
 
 With --snapshot the members start with the data of a snapshot. Its users are kept,
-but root gets the password of the sandbox. --snapshot latest fetches the newest
-backup from the inventory's backup destinations. --snapshot at:latest builds the
-last moment of a continuous backup, and compares it with the recorded hash.
+but root gets the password of the sandbox. Such a sandbox always demands that
+password or a certificate, so other accounts of this machine cannot read the keys.
+--snapshot latest fetches the newest backup from the inventory's backup
+destinations. --snapshot at:latest builds the last moment of a continuous backup,
+and compares it with the recorded hash.
 
 With --faults the playbook runs once more for each step that changes something,
 each time in a new sandbox. The run is killed at that step, and so is a member.
@@ -131,15 +134,19 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 			return err
 		}
 	}
-	dir, err := os.MkdirTemp("", "etcdplay-rehearsal-")
+	work, err := scratch.New(os.TempDir(), "rehearsal")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer work.Close() // or a later command removes it
+	dir := work.Path
 	if err := r.pinSnapshot(); err != nil {
 		return err
 	}
 	r.snapshot = cmp.Or(r.snapshot, r.findNamedBackup(pb, ui.Site.Environ))
+	if err := r.requireCredentials(pb, ui.Site.Environ); err != nil {
+		return err
+	}
 	if r.snapshot != "" {
 		if err := beginWithSnapshot(in.Ctx, ui, &r, dir, &r.options); err != nil {
 			return err

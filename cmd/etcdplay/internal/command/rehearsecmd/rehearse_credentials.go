@@ -2,31 +2,52 @@ package rehearsecmd
 
 import (
 	"context"
+	"crypto/rand"
+	"maps"
 	"path/filepath"
+	"slices"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/command/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
+// requireCredentials closes the sandbox if it gets real data, since any account of this machine can reach its ports.
+// Its members then demand a password from their first start, also if the real cluster does not.
+func (r *rehearsing) requireCredentials(pb *hcl.Playbook, environ []string) error {
+	o := &r.options
+	sources := operation.ReadSources(pb, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars})
+	hasRealData := r.snapshot != "" || slices.ContainsFunc(slices.Collect(maps.Values(sources)), filepath.IsAbs)
+	needsCertificate := o.TLS && !o.OpenHTTP && o.Twin == nil // a twin admits the clients that the real hosts do
+	if !hasRealData {
+		return nil
+	}
+	cannotKeepPassword := o.API == 2 || pb.Serves(engine.SwitchesAuth)
+	if cannotKeepPassword && !needsCertificate {
+		return exit.Usagef("Rehearse it without a snapshot.",
+			"%s needs a sandbox without authentication of the v3 API, where every account of this machine could read the keys of the snapshot.", pb.File.Name)
+	}
+	o.Auth = o.Auth || !needsCertificate
+	if o.Auth {
+		r.password = rand.Text()
+	}
+	return nil
+}
+
 // fitCredentials makes a restore use a copy of its snapshot, in dir, that accepts the credentials of the sandbox. The
 // restored cluster would otherwise demand the real ones, which must not be written to a sandbox. Those are compared
 // with the snapshot instead.
-func (r *rehearsing) fitCredentials(ctx context.Context, ui *console.Console, pb *hcl.Playbook, s *sandbox.Sandbox, dir string) (err error) {
+func (r *rehearsing) fitCredentials(ctx context.Context, ui *console.Console, pb *hcl.Playbook, dir string) error {
 	values := hcl.Values{Files: r.VarsFiles, Env: ui.Site.Environ, Vars: r.Vars}
 	variable, file := findRestoredFile(pb, values)
 	if file == "" {
 		return nil
-	}
-	if r.password, err = sandboxcmd.ReadPassword(s); err != nil {
-		return err
 	}
 	inputs, _ := pb.Inputs(nil, values) // the run reports wrong values
 	fitted := snapshot.PracticeCopy{
@@ -38,7 +59,7 @@ func (r *rehearsing) fitCredentials(ctx context.Context, ui *console.Console, pb
 		return err
 	}
 	r.setVar(variable, fitted.To)
-	ui.Notice("rehearsal", "", "The snapshot has authentication enabled, so the rehearsal restores a copy that accepts the credentials of the sandbox.")
+	ui.Notice("rehearsal", "", "The rehearsal restores a copy of the snapshot that has the credentials of the sandbox.")
 	if _, err := etcd.Password(r.site.Auth); err != nil {
 		r.addFinding(rehearsal.Finding{Note: true, Text: "The inventory's password was not compared with the snapshot.", Help: exit.Sentence(err)})
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
@@ -39,17 +40,23 @@ func beginWithSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, 
 		return engine.Tag(err, runs.ErrInput)
 	}
 	r.file, r.result.Data = file, what+", "+size.Format(contents.Size)
-	if contents.Auth && !o.Auth {
-		ui.Notice("rehearsal", "", "The snapshot has authentication enabled, but the inventory names no user. The sandbox needs no credentials, but the real cluster will.")
+	if contents.Auth && r.site.Auth.Username == "" {
+		ui.Notice("rehearsal", "", "The snapshot has authentication enabled, but the inventory names no user. The sandbox has its own credentials, but the real cluster will need those of the snapshot.")
 	}
 	o.Since = contents.Version
 	if contents.Size > etcdflags.DefaultQuota/2 {
 		o.Quota = 2 * contents.Size
 	}
+	var hash []byte
+	if r.password != "" {
+		if hash, err = bcrypt.GenerateFromPassword([]byte(r.password), bcrypt.MinCost); err != nil { // the password is random
+			return err
+		}
+	}
 	o.Seed = func(ctx context.Context, m sandbox.NewMember) error {
 		err := snapshot.PracticeMember{
 			Snapshot: file, Contents: contents, Name: m.MemberName(), PeerURL: m.PeerURL(), InitialCluster: m.InitialCluster,
-			Token: m.Token, DataDir: m.DataDir, Version: m.Version,
+			Token: m.Token, DataDir: m.DataDir, Version: m.Version, RootHash: hash,
 		}.Seed(ctx)
 		if err != nil {
 			return fmt.Errorf("the data of %s: %w", m.Name, err)

@@ -168,7 +168,7 @@ func MakeWithPassword(ctx context.Context, ui *console.Console, o sandbox.Option
 			return nil, errors.Join(err, Remove(ctx, s))
 		}
 	}
-	if o.Auth && o.Members > 0 {
+	if o.Auth && o.Members > 0 && o.Seed == nil { // seeded data has authentication already
 		o.Progress("enabling authentication")
 		if err := enableAuth(ctx, s); err != nil {
 			return nil, errors.Join(err, Remove(ctx, s))

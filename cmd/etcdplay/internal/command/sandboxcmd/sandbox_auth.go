@@ -3,14 +3,12 @@ package sandboxcmd
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv2 "go.etcd.io/etcd/client/v2"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -70,16 +68,10 @@ func enableAuth(ctx context.Context, s *sandbox.Sandbox) error {
 	}
 	// The client is no longer needed, so an error of Close does not matter.
 	defer client.Close()
-	if _, err := client.RoleAdd(ctx, etcdRoot); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
+	if _, err := client.RoleAdd(ctx, etcdRoot); err != nil {
 		return fmt.Errorf("etcd's role root: %w", err)
 	}
-	_, err = client.UserAdd(ctx, etcdRoot, password)
-	if errors.Is(err, rpctypes.ErrUserAlreadyExist) { // from a snapshot, perhaps without a password
-		if _, err = client.UserDelete(ctx, etcdRoot); err == nil {
-			_, err = client.UserAdd(ctx, etcdRoot, password)
-		}
-	}
-	if err != nil {
+	if _, err := client.UserAdd(ctx, etcdRoot, password); err != nil {
 		return fmt.Errorf("etcd's user root: %w", err)
 	}
 	if _, err := client.UserGrantRole(ctx, etcdRoot, etcdRoot); err != nil {

@@ -1,0 +1,205 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
+)
+
+// A backup that does not finish leaves its snapshot, for a resume and because it may be the only copy. When its command
+// has ended, the snapshot is packed for each destination that lacks it, and the plain file is removed. A resume can store
+// these files without a private key.
+
+// Tidy removes the plain data that ended commands have left in a state directory. What has to stay is encrypted if
+// the backup destinations allow that. The files of a command that is still at work are left alone.
+func Tidy(stateDir string) error { return fetchdir.Tidy(stateDir, tidySnapshot) }
+
+// pendingBackup tells a later command what to do with a snapshot, since that command may have no inventory.
+type pendingBackup struct {
+	Snapshot   string              `json:"snapshot"`
+	Recipients map[string][]string `json:"recipients"` // by destination; none for plain text
+}
+
+// claimSnapshot keeps Tidy from a snapshot until the command ends, and tells it what to do then.
+func claimSnapshot(l engine.Look, snapshot string) error {
+	if l.StateDir == "" {
+		return nil
+	}
+	p := pendingBackup{Snapshot: snapshot, Recipients: map[string][]string{}}
+	for _, place := range l.Cluster.Backups {
+		if recipients, err := FindRecipients(place); err == nil { // else nothing is stored there
+			p.Recipients[place.Name] = recipients
+		}
+	}
+	text, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	file, err := fetchdir.Claim(l, fetchdir.BackupEnding)
+	if err != nil {
+		return err
+	}
+	return journal.ReplaceFile(file, text)
+}
+
+// storedMark returns the empty file that says that a destination has the snapshot.
+func storedMark(a storeArgs) string { return packedFile(a) + ".stored" }
+
+// markStored leaves no mark beside a snapshot that is not from etcd_backup_begin.
+func markStored(a storeArgs) error {
+	if filepath.Base(a.Snapshot) != snapshotName || !engine.IsRunID(filepath.Base(filepath.Dir(a.Snapshot))) {
+		return nil
+	}
+	return os.WriteFile(storedMark(a), nil, 0o600)
+}
+
+func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
+	var p pendingBackup
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return false, err
+	}
+	if json.Unmarshal(text, &p) != nil || filepath.Base(p.Snapshot) != snapshotName {
+		return false, nil // the next backup removes the snapshot
+	}
+	dir := filepath.Dir(p.Snapshot)
+	if !exists(dir) {
+		return false, nil
+	}
+	record, trial, unread := snaprecord.Read(p.Snapshot)
+	lacking := p.listLacking()
+	isOnlyCopy := trial != nil && len(lacking) == len(p.Recipients)
+	if !isRunOpen && !isOnlyCopy {
+		defer os.Remove(filepath.Dir(dir)) // unless it has other runs
+		return false, os.RemoveAll(dir)
+	}
+	keep := []string{snaprecord.Path(p.Snapshot), snaprecord.TrialPath(p.Snapshot), snaprecord.PackedMark(p.Snapshot)}
+	for place := range p.Recipients {
+		a := storeArgs{Place: place, Snapshot: p.Snapshot}
+		keep = append(keep, storedMark(a))
+		if slices.Contains(lacking, place) {
+			keep = append(keep, packedFile(a), packedFile(a)+".json")
+		}
+	}
+	isPlainAnyway := len(p.Recipients) == 0 || slices.ContainsFunc(lacking, func(place string) bool { return len(p.Recipients[place]) == 0 })
+	if isPlainAnyway {
+		return true, removeAllBut(dir, append(keep, p.Snapshot))
+	}
+	if err := removeAllBut(dir, append(keep, p.Snapshot)); err != nil || !exists(p.Snapshot) { // the packed files need the space
+		return true, err
+	}
+	if unread == nil {
+		err = p.packFor(lacking, savedSum(record))
+	}
+	if err != nil && isOnlyCopy {
+		return true, fmt.Errorf("%s is the only copy of a backup, and stays unencrypted: %w", p.Snapshot, err)
+	}
+	return true, os.Remove(p.Snapshot)
+}
+
+// listLacking returns the destinations that do not have the snapshot.
+func (p pendingBackup) listLacking() (places []string) {
+	for place := range p.Recipients {
+		if !exists(storedMark(storeArgs{Place: place, Snapshot: p.Snapshot})) {
+			places = append(places, place)
+		}
+	}
+	return places
+}
+
+func (p pendingBackup) packFor(places []string, sum Sum) error {
+	ctx := context.Background() // the command's own has ended
+	for _, place := range places {
+		file := packedFile(storeArgs{Place: place, Snapshot: p.Snapshot})
+		if _, ok := findPacked(ctx, file, sum, p.Recipients[place]); !ok {
+			if _, err := pack(ctx, p.Snapshot, file, p.Recipients[place], nil, nil, func(int64) {}); err != nil {
+				return err
+			}
+		}
+		if err := syncFile(file); err != nil {
+			return err
+		}
+		if err := syncFile(file + ".json"); err != nil {
+			return err
+		}
+	}
+	return journal.ReplaceFile(snaprecord.PackedMark(p.Snapshot), nil)
+}
+
+func syncFile(path string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+func removeAllBut(dir string, keep []string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if path := filepath.Join(dir, e.Name()); !slices.Contains(keep, path) {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+	}
+	return err
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// reopenSnapshot brings back the plain snapshot of a resumed backup, if this machine has a private key. Without one,
+// the packed files can still be stored.
+func reopenSnapshot(ctx context.Context, l engine.Look, snapshot string) {
+	record, _, err := snaprecord.Read(snapshot)
+	if err != nil || exists(snapshot) {
+		return
+	}
+	for _, place := range lists.Filter(l.Cluster.Backups, func(p engine.BackupPlace) bool { return len(p.IdentityFiles) > 0 }) {
+		if reopenPacked(ctx, place, snapshot, savedSum(record)) == nil {
+			return
+		}
+	}
+	isPacked := func(p engine.BackupPlace) bool {
+		return exists(packedFile(storeArgs{Place: p.Name, Snapshot: snapshot}))
+	}
+	if slices.ContainsFunc(l.Cluster.Backups, isPacked) {
+		return
+	}
+	for _, place := range l.Cluster.Backups {
+		if b, err := findBackup(ctx, l, place); err == nil && b != nil && Unpack(ctx, l, place, *b, snapshot) == nil {
+			return
+		}
+	}
+}
+
+func reopenPacked(ctx context.Context, place engine.BackupPlace, snapshot string, want Sum) error {
+	f, err := os.Open(packedFile(storeArgs{Place: place.Name, Snapshot: snapshot}))
+	if err != nil {
+		return err
+	}
+	defer f.Close()                              // nothing was written
+	keys, _ := agekeys.Read(place.IdentityFiles) // without them, decode fails
+	return journal.ReplaceFileWith(snapshot, 0o600, func(to *os.File) error {
+		written := newCounter()
+		_, err := decode(io.MultiWriter(to, written), newSource(ctx, f, func(int64) {}), keys, Record{File: ".age", Snapshot: want})
+		if err == nil && written.sum() != want {
+			err = errors.New("it has another snapshot")
+		}
+		return err
+	})
+}
