@@ -58,9 +58,13 @@ func claimSnapshot(l engine.Look, snapshot string) error {
 // storedMark returns the empty file that says that a destination has the snapshot.
 func storedMark(a storeArgs) string { return packedFile(a) + ".stored" }
 
-// markStored leaves no mark beside a snapshot that is not from etcd_backup_begin.
+// isOfBegin reports whether a path is one that etcd_backup_begin returns. Only then is its directory etcdplay's own.
+func isOfBegin(snapshot string) bool {
+	return filepath.Base(snapshot) == snapshotName && engine.IsRunID(filepath.Base(filepath.Dir(snapshot)))
+}
+
 func markStored(a storeArgs) error {
-	if filepath.Base(a.Snapshot) != snapshotName || !engine.IsRunID(filepath.Base(filepath.Dir(a.Snapshot))) {
+	if !isOfBegin(a.Snapshot) {
 		return nil
 	}
 	return os.WriteFile(storedMark(a), nil, 0o600)
@@ -72,7 +76,7 @@ func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if json.Unmarshal(text, &p) != nil || filepath.Base(p.Snapshot) != snapshotName {
+	if json.Unmarshal(text, &p) != nil || !isOfBegin(p.Snapshot) {
 		return false, nil // the next backup removes the snapshot
 	}
 	dir := filepath.Dir(p.Snapshot)

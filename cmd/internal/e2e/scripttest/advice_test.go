@@ -47,7 +47,11 @@ func checkAdvice(ts *testscript.TestScript) {
 			if _, known := parsed.LoadOrStore(words[0]+strings.Join(flags, ""), true); known {
 				continue
 			}
-			if out, err := exec.Command("etcdplay", slices.Insert(words, 1, "--help")...).CombinedOutput(); err != nil {
+			firstFlag := len(words) // before a subcommand, --help would take that for its value
+			if len(flags) > 0 {
+				firstFlag = slices.Index(words, flags[0])
+			}
+			if out, err := exec.Command("etcdplay", slices.Insert(words, firstFlag, "--help")...).CombinedOutput(); err != nil {
 				ts.Fatalf("the advice %s: %s", found[0], out)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -22,6 +23,9 @@ type BackupTidier func(file string, isRunOpen bool) (stays bool, err error)
 
 // Tidy removes the files that no command holds, and that need not stay.
 func Tidy(stateDir string, tidyBackup BackupTidier) error {
+	if !filepath.IsAbs(stateDir) { // the command has none
+		return nil
+	}
 	entries, _ := os.ReadDir(Locate(stateDir, "")) // usually there is no such directory
 	names := map[string][]string{}
 	for _, e := range entries {
