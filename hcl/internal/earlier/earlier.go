@@ -15,7 +15,7 @@ import (
 
 // Releases are the commits of the releases that had fragments, newest first. 7513357a is the last commit whose
 // fragments fit the restore-v3 of bdfc2540, so that copies of that playbook keep the corrections made until then.
-var Releases = []string{"5aec565e", "7513357a", "bdfc2540", "16cd1461", "f38a79fe"}
+var Releases = []string{"621338df", "5aec565e", "7513357a", "bdfc2540", "16cd1461", "f38a79fe"}
 
 //go:embed *.zip
 var archives embed.FS
