@@ -17,3 +17,18 @@ type Certificates struct {
 	Names          []string
 	ClientCertAuth bool // for members that have no settings yet
 }
+
+// ClientCertRule is what an inventory says about the certificates of clients. It is "" if the inventory says nothing.
+type ClientCertRule string
+
+const (
+	// ClientCertsRequired is client_cert_auth = true. It excludes http too.
+	ClientCertsRequired ClientCertRule = "required"
+	// ClientCertsOnHTTPS is only a ca_file in server_tls. That describes the listeners with https, and no others.
+	ClientCertsOnHTTPS ClientCertRule = "on https"
+	// ClientCertsOptional is client_cert_auth = false.
+	ClientCertsOptional ClientCertRule = "optional"
+)
+
+// Requires reports whether a client that uses https needs a certificate.
+func (r ClientCertRule) Requires() bool { return r == ClientCertsRequired || r == ClientCertsOnHTTPS }

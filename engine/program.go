@@ -110,6 +110,8 @@ type Cluster struct {
 	Backups      []BackupPlace // in the order of the inventory
 	Install      *Install      // nil unless etcd may be installed on its hosts
 	Certificates *Certificates // nil if the inventory names no source of them
+	// ClientCerts is what the inventory states, and never what was read from the hosts.
+	ClientCerts ClientCertRule `json:",omitempty"`
 	// ReadFrom names the host from which a value was read that the inventory does not
 	// state, by the name of the inventory's argument, such as "data_dir".
 	ReadFrom map[string]string
@@ -149,6 +151,12 @@ func (t TLS) Files() TLSFiles {
 // HasCertificate reports whether the client logs in with a certificate, if the members ask for one.
 func (t TLS) HasCertificate() bool {
 	return t.Files().CertFile != "" || t.OnHosts && t.Host == TLSFiles{}
+}
+
+// Replaces reports whether a run that needs t cannot do with the stated settings: there are none, or they lack the
+// client certificate that t has.
+func (t TLS) Replaces(stated TLS) bool {
+	return stated == TLS{} || (t.HasCertificate() && !stated.HasCertificate())
 }
 
 // Auth is etcd's user; the password is in an environment variable or in a file,

@@ -33,13 +33,21 @@ include "certificates/first" {}
 include "certificates/files" {}
 
 locals {
+  # Clients need a password if the inventory has an auth block. Otherwise they need a certificate, if they use TLS.
+  authenticates    = cluster.auth.username != ""
+  clients_use_tls  = anytrue([for u in flatten(cluster.members[*].member.client_urls) : startswith(u, "https:")])
+  client_cert_auth = coalesce(var.client_cert_auth, cluster.client_cert_auth, local.clients_use_tls && !local.authenticates)
+
+  as_listed = etcd::require_client_certs({ for h in cluster.members : h.name => h.member }, local.client_cert_auth, null)
+
   # With a source of certificates, the hosts get them: where server_tls says, or else in the directory.
   installs = anytrue([for source in [var.certificates, var.sign_command, var.ca_key_file] : source != null])
-  members = { for h in cluster.members : h.name => (
-    local.installs && h.member.server_tls == null ? merge(h.member, { server_tls = local.usual_files }) : h.member
+  members = { for name, m in local.as_listed : name => (
+    local.installs && m.server_tls == null ? merge(m, { server_tls = local.usual_files }) : m
   ) }
   first_files = local.members[cluster.members[0].name].server_tls
-  missing     = etcd::missing_https(local.members, cluster.scheme, local.installs, var.client_cert_auth)
+  needs_tls   = local.installs || local.client_cert_auth
+  missing     = etcd::missing_https(local.members, cluster.scheme, local.needs_tls, local.client_cert_auth)
   open_to_all = [for name, m in local.members : name if m.server_tls == null ? true : !m.server_tls.client_cert_auth]
 
   size            = length(cluster.members)
@@ -280,6 +288,13 @@ phase "settle" {
   rescue {
     task "systemd_unit" "formed_at_boot" { state = "enabled" }
   }
+}
+
+phase "protect" {
+  description = "Turn authentication on, with the user and the password of the inventory's auth block."
+  when        = local.authenticates
+
+  task "etcd_auth" "authentication" { enabled = true }
 }
 
 phase "prove" {

@@ -1,7 +1,7 @@
 playbook "disable-auth" {
   language    = 1
   version     = "1.0.0"
-  description = "Turn authentication off, without a restart. Users, roles and the inventory stay as they are."
+  description = "Turn authentication off, without a restart. Users, roles and the inventory stay as they are, so check warns while the inventory has an auth block."
 }
 
 headline {

@@ -1,11 +1,11 @@
 playbook "enable-tls" {
   language    = 1
   version     = "1.0.0"
-  description = "Turn TLS on in a running cluster, one member at a time. The first run switches peers to https, and lets clients use http or https on the same port. A second run with close_http turns http off."
+  description = "Turn TLS on in a running cluster, one member at a time. The first run switches peers to https, and lets clients use http or https on the same port. A second run with close_http turns http off. If the inventory has client_cert_auth = true, members that have https already begin to require client certificates."
 }
 
 headline {
-  text          = "${local.job}, one member at a time; clients with https need ${local.requires ? "a certificate signed by the CA" : "no certificate of their own"}"
+  text          = "${local.only_requires ? "require client certificates" : local.job}, one member at a time; clients with https need ${local.requires ? "a certificate signed by the CA" : "no certificate of their own"}"
   nothing_to_do = "the members have TLS already"
 }
 
@@ -33,16 +33,29 @@ include "restart/options" {}
 locals {
   job = var.close_http ? "turn http off for clients" : "turn TLS on for peers, and for clients in addition to http"
 
-  spares = [for h in distinct(var.spares) : h if !contains(cluster.members[*].name, h.name)]
-  hosts  = concat(cluster.members, local.spares)
-  order  = etcd::leader_last(cluster.members, task.before)
+  client_cert_auth = coalesce(var.client_cert_auth, cluster.client_cert_auth, false)
+
+  spares    = [for h in distinct(var.spares) : h if !contains(cluster.members[*].name, h.name)]
+  as_listed = etcd::require_client_certs({ for h in local.inventory : h.name => h.member }, local.client_cert_auth, local.ca)
+  hosts     = [for h in concat(cluster.members, local.spares) : merge(h, { member = local.as_listed[h.name] })]
+  order     = etcd::leader_last(cluster.members, task.before)
 
   # What the hosts have now. A side that has https keeps its files.
   has_server = [for name, s in task.installed : name if strcontains(s.listen_client_urls, "https://")]
   has_http   = [for name, s in task.installed : name if strcontains(s.listen_client_urls, "http://")]
   has_peer   = [for name, f in task.found : name if contains(flatten([f.wanted[*].roles, f.automatic]), "peer")]
   requiring  = [for name, f in task.found : name if contains(f.trusted_by[*].role, "client")]
-  requires   = var.client_cert_auth || length(local.requiring) > 0
+  requires   = local.client_cert_auth || length(local.requiring) > 0
+
+  # The members that serve https to any client, although they must not.
+  too_open = [
+    for h in local.order : h
+    if local.client_cert_auth && contains(local.has_server, h.name) && !contains(local.requiring, h.name)
+  ]
+  with_files    = [for name, m in local.as_listed : name if m.server_tls == null ? false : m.server_tls.cert_file != null]
+  lacking_files = [for h in local.too_open : h.name if !contains(local.with_files, h.name)]
+  only_requires = length(local.too_open) > 0 && local.is_secure && !var.close_http
+  client_ca     = var.ca_file != null ? var.ca_file : cluster.certificates.ca_file
 
   plain_peers = [
     for h in local.order : h
@@ -120,15 +133,15 @@ phase "survey" {
 
   task "assert" "requires_still" {
     condition = (
-      var.client_cert_auth || length(local.requiring) == 0
+      local.client_cert_auth || length(local.requiring) == 0
       || cluster.scheme == "https" && length(local.has_server) == length(cluster.members)
     )
     error_message = "Clients of ${join(", ", local.requiring)} need certificates already. Add --var client_cert_auth=true."
   }
 
   task "assert" "requires_already" {
-    condition     = !var.client_cert_auth || length(local.requiring) == length(local.has_server)
-    error_message = "Clients use https without certificates on ${join(", ", setsubtract(local.has_server, local.requiring))}. Leave out client_cert_auth. When all clients and the inventory have a certificate, require it with `etcdplay run configure --var set=trusted-ca-file=${local.ca},client-cert-auth=true`."
+    condition     = length(local.lacking_files) == 0
+    error_message = "Client certificates cannot be required on ${join(", ", local.lacking_files)}, because no server certificate is known there. Write https and a server_tls block with the members' files into the inventory. Members with auto-tls first need cert-file and key-file from your CA."
   }
 
   # So that a second attempt with another CA changes nothing.
@@ -139,6 +152,36 @@ phase "survey" {
   }
 
   task "etcd_clients" "open" {}
+}
+
+phase "require" {
+  description = "Restart one member at a time that has https already, so that it requires client certificates."
+  when        = length(local.too_open) > 0
+
+  task "confirm" "certified_clients" {
+    when    = length(local.connected) > 0
+    message = "Connected now: ${join(", ", local.connected)}. Each client that uses https without a client certificate signed by the CA is locked out."
+    typed   = "clients have certificates"
+  }
+
+  # The file of the peers has the CA already.
+  task "certificate_authority" "client_ca" {
+    on_all = [for h in local.too_open : h if local.client_ca != null]
+    when   = local.as_listed[target.name].server_tls.ca_file != local.as_listed[target.name].server_tls.peer_ca_file
+    path   = local.as_listed[target.name].server_tls.ca_file
+    from   = local.client_ca
+  }
+
+  task "playbook" "require_certificates" {
+    for_each = local.too_open
+    source   = "configure-member.hcl"
+    with = {
+      member         = each.value
+      set            = { trusted-ca-file = local.as_listed[each.value.name].server_tls.ca_file, client-cert-auth = "true" }
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
 }
 
 phase "certificates" {
@@ -238,15 +281,21 @@ output "clients" {
   description = "What clients need before http can be turned off; null if it is off."
 }
 
+locals {
+  # etcdplay presents the certificate of a member: the one that the first member has, or else the one that it gets.
+  first    = cluster.members[0].name
+  borrowed = contains(local.with_files, local.first) ? local.as_listed[local.first].server_tls : local.usual_files
+}
+
 # This output depends on no task, so the run itself can use it to connect to the members.
 output "inventory_tls" {
-  value = cluster.scheme == "https" ? null : {
-    on_hosts  = var.client_cert_auth || var.ca_file == null
-    ca_file   = var.client_cert_auth ? local.ca : coalesce(var.ca_file, local.ca)
-    cert_file = var.client_cert_auth ? local.for_clients.cert_file : null
-    key_file  = var.client_cert_auth ? local.for_clients.key_file : null
+  value = cluster.scheme == "https" && !local.client_cert_auth ? null : {
+    on_hosts  = local.client_cert_auth || var.ca_file == null
+    ca_file   = local.client_cert_auth ? local.borrowed.ca_file : coalesce(var.ca_file, local.ca)
+    cert_file = local.client_cert_auth ? local.borrowed.cert_file : null
+    key_file  = local.client_cert_auth ? local.borrowed.key_file : null
   }
-  description = "The tls block that the inventory needs from now on; null if it has one."
+  description = "The tls block that the inventory needs from now on, if it has none, or one without a client certificate."
 }
 
 output "inventory_hosts" {

@@ -29,6 +29,7 @@ type Caller struct {
 type Answer struct {
 	Shown    Chain // nil if it was not reached
 	Accepts  Subjects
+	IsAsked  bool // the member has asked for a certificate
 	IsShaken bool // this side has finished the handshake with its Own certificate
 	IsLate   bool
 	Err      error
@@ -66,6 +67,7 @@ func (c Caller) shake(ctx context.Context, address string) (a Answer) {
 		ServerName: cmp.Or(given.ServerName, u.Hostname()), MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error { a.Shown = s.PeerCertificates; return nil },
 		GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			a.IsAsked = true
 			if a.Accepts = Subjects(slices.Concat(r.AcceptableCAs...)); given.GetClientCertificate != nil {
 				return given.GetClientCertificate(r)
 			}

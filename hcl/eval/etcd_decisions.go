@@ -136,6 +136,14 @@ func decisionFunctions() []Function {
 			Impl:    typedFunction(findMissingHTTPS, "members", "scheme", "installs", "client_cert_auth"),
 		},
 		{
+			Name: "etcd::require_client_certs", Group: "etcd::", Signature: "etcd::require_client_certs(members map of objects, required bool, ca_file string) map of objects",
+			Doc: "The members with a server_tls that requires client certificates, if required is true. " +
+				"Each verifies clients with its own ca_file, or else with its peer_ca_file, or else with the given ca_file, which may be null. " +
+				"A member without a server certificate or without any of these files stays as it is.",
+			Example: `etcd::require_client_certs({ for h in cluster.members : h.name => h.member }, true, null)`,
+			Impl:    typedFunction(requireClientCerts, "members", "required", "ca_file"),
+		},
+		{
 			Name: "etcd::add_tls", Group: "etcd::", Signature: "etcd::add_tls(hosts list(host), files object, has_server list(string), has_peer list(string), as_listed list(string)) object",
 			Doc: "The server_tls of each host after TLS is enabled. " +
 				"Each side (clients or peers) gets the paths in files, unless it already uses https: has_server and has_peer name those hosts. " +

@@ -94,6 +94,19 @@ func adviseMemberLines(host string, lines []string) string {
 	return fmt.Sprintf("In the inventory, write into the member block of host %q: %s.", host, strings.Join(lines, " and "))
 }
 
+func requireClientCerts(members map[string]hostMember, required bool, caFile *string) map[string]hostMember {
+	all := maps.Clone(members)
+	for name, m := range members {
+		files := m.files()
+		files.CA, files.Auth = cmp.Or(files.CA, files.PeerCA, caFile), true
+		if required && files.Cert != nil && files.CA != nil {
+			m.TLS = &files
+			all[name] = m
+		}
+	}
+	return all
+}
+
 // addedFiles is the certificate files that hosts get when a cluster turns TLS on. Its keys are hosts.
 type addedFiles struct {
 	New     map[string]tlsFiles `cty:"new"`

@@ -90,6 +90,9 @@ var (
 
 		"install":      cty.Object(map[string]cty.Type{"allowed": cty.Bool, "version": cty.String}),
 		"certificates": cty.Object(map[string]cty.Type{"ca_file": cty.String, "signs": cty.Bool, "names": cty.List(cty.String)}),
+
+		"auth":             cty.Object(map[string]cty.Type{"username": cty.String}),
+		"client_cert_auth": cty.Bool,
 	})
 
 	// RunType is the type of the name run.
@@ -223,7 +226,18 @@ func ClusterValue(c engine.Cluster, hosts []engine.HostSpec) cty.Value {
 
 		"install":      installValue(c.Install),
 		"certificates": certificatesValue(c.Certificates),
+
+		"auth":             cty.ObjectVal(map[string]cty.Value{"username": cty.StringVal(c.Auth.Username)}),
+		"client_cert_auth": clientCertAuthValue(c.ClientCerts),
 	})
+}
+
+// clientCertAuthValue is null if the inventory says nothing.
+func clientCertAuthValue(rule engine.ClientCertRule) cty.Value {
+	if rule == "" {
+		return cty.NullVal(cty.Bool)
+	}
+	return cty.BoolVal(rule.Requires())
 }
 
 func installValue(i *engine.Install) cty.Value {

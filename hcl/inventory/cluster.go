@@ -24,6 +24,8 @@ type cluster struct {
 	settings  map[string]string // of all members
 	labels    map[string]string
 
+	certificatesRule, serverTLSRule engine.ClientCertRule // the argument client_cert_auth of these blocks
+
 	// What Complete has read from the hosts.
 	found map[string]engine.Installation // by the name of the host
 	model *model                         // for hosts that have no member; nil without any
@@ -96,9 +98,9 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		case "install":
 			c.stated.Install = r.readInstall(in, place)
 		case "certificates":
-			c.stated.Certificates = r.readCertificates(in, place)
+			r.readCertificates(in, place, c)
 		case "server_tls":
-			c.serverTLS = r.readServerTLS(in, place)
+			c.serverTLS, c.serverTLSRule = r.readServerTLS(in, place)
 			if c.serverTLS != nil && c.stated.Scheme != "https" {
 				r.add(diag.BadTLS, "TLS without https", headerRangeOf(in), place, `The scheme of this cluster is http, so its members do not use certificates. Write scheme = "https", or remove the block.`)
 			}

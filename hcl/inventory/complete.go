@@ -64,6 +64,7 @@ func (inv *Inventory) Complete(cluster string, found map[string]engine.Installat
 	if like := found[first]; like.HasMember() && !isUnplaced(inv.hostNamed[first].spec, like.Member.PeerURLs) {
 		c.model = newModel(inv.hostNamed[first].spec, old.spec.Members, found)
 	}
+	c.borrowCertificate(found)
 	c.readFrom(append([]string{first}, old.spec.Members...), found)
 
 	full := *inv

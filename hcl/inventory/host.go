@@ -122,7 +122,7 @@ func (r *reader) readMember(b *hclsyntax.Block, h *host) {
 	o := r.readBlock(b, h.block.place, memberFields(), "server_tls")
 	for _, in := range b.Body.Blocks {
 		if in.Type == "server_tls" {
-			h.spec.Member.ServerTLS = r.readServerTLS(in, h.block.place)
+			h.spec.Member.ServerTLS, h.serverTLSRule = r.readServerTLS(in, h.block.place)
 		}
 	}
 	h.member, h.spec.Unit = o, o.stringOr("unit", "")

@@ -33,7 +33,7 @@ func certificatesFields() []field {
 		{name: "directory", ty: cty.String, check: checkFileName, def: "none", doc: "Instead of ca_key_file: a directory on this machine with signed certificates and their keys, as HOST/NAME."},
 		{name: "valid_for", ty: cty.String, check: checkValidity, def: "a year", doc: "How long signed certificates are valid, such as 8760h."},
 		{name: "names", ty: cty.List(cty.String), def: "none", doc: "Additional names and addresses for a host's first certificates, such as that of a load balancer."},
-		{name: "client_cert_auth", ty: cty.Bool, def: "false", doc: "Whether a new cluster requires each client to present a certificate from the CA. A server_tls block takes precedence."},
+		{name: "client_cert_auth", ty: cty.Bool, def: "true for a new cluster without an auth block; else what the members have", doc: "Whether each client has to present a certificate from the CA. bootstrap and enable-tls follow it, and check warns if it is true and a member admits other clients. The same argument in server_tls takes precedence."},
 	}
 }
 
@@ -103,17 +103,17 @@ func (r *reader) readInstall(b *hclsyntax.Block, place diag.Place) *engine.Insta
 	return install
 }
 
-func (r *reader) readCertificates(b *hclsyntax.Block, place diag.Place) *engine.Certificates {
+func (r *reader) readCertificates(b *hclsyntax.Block, place diag.Place, c *cluster) {
 	o := r.readBlock(b, place, certificatesFields())
 	isWritten := func(name string) bool { return b.Body.Attributes[name] != nil }
 	if lists.Count([]string{"ca_key_file", "sign_command", "directory"}, isWritten) != 1 {
 		r.add(diag.BadTLS, "Unclear source of certificates", o.headerRange(), place, "Write exactly one of ca_key_file, sign_command and directory.")
 	}
-	required, isStated := o.values["client_cert_auth"]
-	return &engine.Certificates{
+	c.certificatesRule = readClientCertRule(o)
+	c.stated.Certificates = &engine.Certificates{
 		CAFile: r.localPath(o, "ca_file"), CAKeyFile: r.localPath(o, "ca_key_file"), Directory: r.localPath(o, "directory"),
 		SignCommand: o.stringOr("sign_command", ""), ValidFor: eval.InHours(o.stringOr("valid_for", "")), Names: o.stringList("names"),
-		ClientCertAuth: isStated && required.True(),
+		ClientCertAuth: c.certificatesRule == engine.ClientCertsRequired,
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *cluster) defaultClientTLS() engine.TLS {
 		return engine.TLS{}
 	}
 	if own := cmp.Or(c.serverTLS, usual); own.CAFile != "" { // the members ask clients for a certificate, and accept their own
-		return engine.TLS{OnHosts: true, Host: engine.TLSFiles{CAFile: own.CAFile, CertFile: own.CertFile, KeyFile: own.KeyFile}}
+		return clientTLSOnHosts(*own)
 	}
 	return engine.TLS{CAFile: c.stated.Certificates.CAFile}
 }

@@ -209,6 +209,8 @@ type host struct {
 	spec   engine.HostSpec // without defaults for its member
 	block  *block
 	member *block // nil if there is none
+
+	serverTLSRule engine.ClientCertRule // the argument client_cert_auth of its own server_tls
 }
 
 // Default ports of etcd, and the port that old clients use.

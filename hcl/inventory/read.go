@@ -204,6 +204,7 @@ func (r *reader) buildInventory() *Inventory {
 		return h.member != nil && slices.ContainsFunc(setupArguments(), func(a setupArgument) bool { return h.stated(a.name) != "" })
 	})
 	for _, c := range r.clusters {
+		inv.setClientCertRule(c)
 		inv.setEndpoints(c)
 		inv.setSetups(c)
 		inv.Clusters = append(inv.Clusters, c.spec)

@@ -16,7 +16,7 @@ func serverTLSFields() []field {
 		file("cert_file", "The server certificate for clients (--cert-file)."),
 		file("key_file", "The key of cert_file (--key-file)."),
 		file("ca_file", "The CA certificates that client certificates are verified with (--trusted-ca-file)."),
-		{name: "client_cert_auth", ty: cty.Bool, def: "true if there is a ca_file", doc: "Whether clients must have a certificate (--client-cert-auth)."},
+		{name: "client_cert_auth", ty: cty.Bool, def: "true if there is a ca_file", doc: "Whether clients must have a certificate (--client-cert-auth). If it is written as true, check also warns about a client URL with http."},
 		file("peer_cert_file", "The certificate for connections between members (--peer-cert-file)."),
 		file("peer_key_file", "The key of peer_cert_file (--peer-key-file)."),
 		file("peer_ca_file", "The CA certificates that the certificates of other members are verified with (--peer-trusted-ca-file)."),
@@ -24,8 +24,8 @@ func serverTLSFields() []field {
 	}
 }
 
-// readServerTLS reads a server_tls block. It returns nil if the block is empty.
-func (r *reader) readServerTLS(b *hclsyntax.Block, place diag.Place) *engine.ServerTLS {
+// readServerTLS reads a server_tls block. It returns nil if the block names no file.
+func (r *reader) readServerTLS(b *hclsyntax.Block, place diag.Place) (*engine.ServerTLS, engine.ClientCertRule) {
 	if len(b.Labels) > 0 {
 		r.add(diag.BlockLabels, "Wrong labels", headerRangeOf(b), place, "Write server_tls { cert_file = ... }, without a label.")
 	}
@@ -51,7 +51,7 @@ func (r *reader) readServerTLS(b *hclsyntax.Block, place diag.Place) *engine.Ser
 	t.CertFile, t.KeyFile, t.CAFile, t.ClientCertAuth = side("", "client_cert_auth")
 	t.PeerCertFile, t.PeerKeyFile, t.PeerCAFile, t.PeerClientCertAuth = side("peer_", "peer_client_cert_auth")
 	if t == (engine.ServerTLS{}) {
-		return nil
+		return nil, readClientCertRule(o)
 	}
-	return &t
+	return &t, readClientCertRule(o)
 }

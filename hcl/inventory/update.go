@@ -84,7 +84,7 @@ func (c Correction) Path() string {
 
 // Corrections returns the file that has the block of the cluster, and the arguments there that
 // contradict the facts, in the order of the file. An argument that is left out needs no correction, except in
-// the blocks tls, auth and server_tls, or if the run has created the cluster.
+// the blocks tls, auth, certificates and server_tls, or if the run has created the cluster.
 func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found []Correction) {
 	c := inv.clusters[cluster]
 	for _, a := range sortedAttributes(c.block.Body) {
@@ -111,7 +111,7 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			found = append(found, fix)
 		}
 	}
-	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), c.correctVersion(f), inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f), inv.addHosts(f))
+	found = slices.Concat(found, inv.addToCluster(c, f), c.correctAccess(f), c.correctClientCertRule(f), c.correctVersion(f), inv.correctHosts(c, f), inv.correctDataDirs(c, f), inv.addToMembers(c, f), inv.addHosts(f))
 	file = c.block.TypeRange.Filename
 	for i, fix := range found {
 		if h := inv.hostNamed[fix.Host]; h != nil && h.block.TypeRange.Filename != file {

@@ -44,8 +44,8 @@ func findBlock(body *hclsyntax.Body, kind string, label ...string) *hclsyntax.Bl
 	return nil
 }
 
-// correctAccess returns the corrections of the blocks tls and auth. A tls block that exists stays: the run has
-// reached the cluster with it.
+// correctAccess returns the corrections of the blocks tls and auth. A tls block that exists stays, unless the
+// members now ask for a certificate that it lacks.
 func (c *cluster) correctAccess(f Facts) (found []Correction) {
 	// A path below the folder of the inventory is written relative to it.
 	path := func(name, old, now string) argument {
@@ -55,14 +55,21 @@ func (c *cluster) correctAccess(f Facts) (found []Correction) {
 		}
 		return argument{name, old, now}
 	}
-	if f.TLS != nil && c.stated.TLS == (engine.TLS{}) {
+	if f.TLS != nil && f.TLS.Replaces(c.stated.TLS) && !c.willImply(f) {
 		file := path
 		if f.TLS.OnHosts {
 			file = func(name, old, now string) argument { return argument{name, old, now} }
 		}
+		var old engine.TLS
+		if findBlock(c.block.Body, "tls") != nil {
+			old = c.stated.TLS
+		}
 		now := f.TLS.Files()
-		found = correctBlock(Correction{Block: "tls"}, c.block, argument{"on_hosts", "", trueOrNothing(f.TLS.OnHosts)},
-			file("ca_file", "", now.CAFile), file("cert_file", "", now.CertFile), file("key_file", "", now.KeyFile))
+		if f.TLS.OnHosts && f.hasOwnServerCertificates() { // one host's paths would fail while that host is down
+			now = engine.TLSFiles{}
+		}
+		found = correctBlock(Correction{Block: "tls"}, c.block, argument{"on_hosts", trueOrNothing(old.OnHosts), trueOrNothing(f.TLS.OnHosts)},
+			file("ca_file", old.Files().CAFile, now.CAFile), file("cert_file", "", now.CertFile), file("key_file", "", now.KeyFile))
 	}
 	if old, now := c.stated.Auth, f.Auth; now != nil {
 		found = append(found, correctBlock(Correction{Block: "auth"}, c.block, argument{"username", old.Username, now.Username},
@@ -110,7 +117,8 @@ func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 	}
 	// Without the block, only the hosts would know the files, and a restore on new hosts could not be planned.
 	turnsTLSOn := f.TLS != nil && f.commonServerTLS() != nil
-	if (c.serverTLS != nil || turnsTLSOn) && f.Created == nil && len(shared) == 1 {
+	addsBlock := turnsTLSOn && f.Created == nil // see addToMembers
+	if (c.serverTLS != nil || addsBlock) && len(shared) == 1 {
 		found = append(correctServerTLS("", c.block, *cmp.Or(c.serverTLS, &engine.ServerTLS{}), shared[0]), found...)
 	}
 	return found
@@ -136,9 +144,13 @@ func correctServerTLS(host string, parent *block, old, now engine.ServerTLS) []C
 		}
 		return argument{name, strconv.FormatBool(was), strconv.FormatBool(is)}
 	}
+	ofClients := required("client_cert_auth", old.ClientCertAuth, now.ClientCertAuth, now.CAFile)
+	if old.CAFile == "" && now.ClientCertAuth { // only the written argument also excludes http
+		ofClients.old = ""
+	}
 	return correctBlock(Correction{Host: host, Block: "server_tls"}, parent,
 		argument{"cert_file", old.CertFile, now.CertFile}, argument{"key_file", old.KeyFile, now.KeyFile}, argument{"ca_file", old.CAFile, now.CAFile},
-		required("client_cert_auth", old.ClientCertAuth, now.ClientCertAuth, now.CAFile),
+		ofClients,
 		argument{"peer_cert_file", old.PeerCertFile, now.PeerCertFile}, argument{"peer_key_file", old.PeerKeyFile, now.PeerKeyFile},
 		argument{"peer_ca_file", old.PeerCAFile, now.PeerCAFile},
 		required("peer_client_cert_auth", old.PeerClientCertAuth, now.PeerClientCertAuth, now.PeerCAFile))

@@ -60,8 +60,15 @@ func TestJudge(t *testing.T) {
 		"healthy, only a URL": {change: func(f *fixture) { f.hostless(); f.Client.Name = "" }, verdict: "etcd is healthy: 3 of 3 members serve, 1 may fail."},
 		"authentication off": {
 			change: func(f *fixture) { f.LoginUnused = true },
-			want:   "note auth-off cluster", cause: "authentication is off", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
-			command: "etcdplay run enable-auth",
+			want:   "warning auth-off cluster", cause: "authentication is off", command: "etcdplay run enable-auth",
+		},
+		"authentication off, without an inventory": {
+			change: func(f *fixture) { f.hostless(); f.LoginUnused = true },
+			want:   "note auth-off cluster",
+		},
+		"authentication off, with credentials of the v2 API": {
+			change: func(f *fixture) { f.LoginUnused, f.Client.API = true, 2 },
+			want:   "note auth-off cluster",
 		},
 		"open to the network": {
 			change: func(f *fixture) { f.OpenURLs = []string{"http://10.0.0.1:2379"} },

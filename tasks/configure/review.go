@@ -18,8 +18,8 @@ import (
 func reviewType() *engine.Type {
 	return engine.Define(engine.Spec[reviewArgs, reviewResults, reviewResults]{
 		Name: "etcd_review",
-		Doc: "Reads the settings of a member of a new cluster, which has no users yet. It warns if the member accepts writes without " +
-			"credentials or never compacts, or if the inventory has no backup destination. Warnings are a result, not an error.",
+		Doc: "Reads the settings of a member of a new cluster, which gets authentication if the inventory has an auth block. " +
+			"It warns if the member accepts writes without credentials or never compacts, or if the inventory has no backup destination. Warnings are a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observeReview, Plan: planReview,
 		Report: func(_ reviewArgs, r reviewResults) reviewResults { return r },
@@ -51,7 +51,7 @@ func observeReview(ctx context.Context, l engine.Look, a reviewArgs) (r reviewRe
 		}
 	}
 	maps.Copy(values, wanted.settings())
-	r.Warnings = reviewSettings(values)
+	r.Warnings = reviewSettings(values, l.Cluster.Auth.Username != "")
 	if why := c.Unclear(); why != "" && a.Member == nil {
 		r.Warnings = []string{"The settings of " + l.Host.Name() + " are not known. Check credentials and compaction by hand, because " + why + "."}
 	}
@@ -62,13 +62,17 @@ func observeReview(ctx context.Context, l engine.Look, a reviewArgs) (r reviewRe
 }
 
 // reviewSettings returns the warnings about a member with these values of its flags.
-func reviewSettings(values map[string]string) (warnings []string) {
+func reviewSettings(values map[string]string, authenticates bool) (warnings []string) {
 	urls := splitList(values["listen-client-urls"] + "," + values["listen-client-http-urls"])
 	hasHTTP := slices.ContainsFunc(urls, func(u string) bool { return strings.HasPrefix(u, "http://") })
 	// With a CA certificate, etcd requires client certificates whatever client-cert-auth says.
 	requiresCertificates := values["client-cert-auth"] == "true" || values["trusted-ca-file"] != ""
-	if hasHTTP || !requiresCertificates {
+	servesV2, _ := strconv.ParseBool(values["enable-v2"]) // it is off by default
+	switch admitsAll := hasHTTP || !requiresCertificates; {
+	case admitsAll && !authenticates:
 		warnings = append(warnings, "The cluster accepts writes without credentials. To require them, run "+advice.Run("enable-auth")+".")
+	case admitsAll && servesV2:
+		warnings = append(warnings, "The v2 API accepts writes without credentials. If no client uses it, run "+advice.Run("configure", "set=enable-v2=false")+".")
 	}
 	if !compacts(values["auto-compaction-retention"]) {
 		warnings = append(warnings, "The cluster never compacts. Unless a client such as Kubernetes compacts it, set auto-compaction-retention "+

@@ -43,6 +43,7 @@ func readCertificate(ctx context.Context, a *access.Cluster, url string) *Certif
 	}
 	leaf := answer.Shown[0]
 	c := &Certificate{URL: url, Subject: leaf.Subject.String(), Names: pki.ListNames(leaf), Until: leaf.NotAfter, Automatic: pki.IsAutomatic(leaf), Accepts: answer.Accepts}
+	c.AsksCaller, c.AdmitsAll = answer.IsAsked, !answer.IsAsked && answer.Err == nil
 	if leaf.VerifyHostname(config.ServerName) != nil && !c.Automatic {
 		c.WrongName = config.ServerName
 	}

@@ -94,7 +94,7 @@ func (c *installation) addMember(b *hclwrite.Body, h engine.HostSpec) {
 	setText(tls, "peer_cert_file", m.ServerTLS.PeerCertFile)
 	setText(tls, "peer_key_file", m.ServerTLS.PeerKeyFile)
 	setText(tls, "peer_ca_file", m.ServerTLS.PeerCAFile)
-	if m.ServerTLS.CAFile != "" {
+	if m.ServerTLS.CAFile != "" || c.Spec.ClientCerts == engine.ClientCertsOptional {
 		tls.SetAttributeValue("client_cert_auth", cty.BoolVal(m.ServerTLS.ClientCertAuth))
 	}
 	if m.ServerTLS.PeerCAFile != "" {

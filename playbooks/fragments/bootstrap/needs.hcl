@@ -1,6 +1,6 @@
 locals {
   preparing = {
-    hosts   = cluster.members
+    hosts   = [for h in cluster.members : merge(h, { member = local.as_listed[h.name] })]
     like    = local.names
     running = []
   }

@@ -34,11 +34,11 @@ output "inventory_created" {
 
 # This output depends on no task, so the run itself can use it to connect to the members.
 output "inventory_tls" {
-  value = !local.installs ? null : {
+  value = local.first_files == null || !local.needs_tls ? null : {
     on_hosts  = local.first_files.ca_file != null
-    ca_file   = coalesce(local.first_files.ca_file, var.ca_file)
+    ca_file   = local.first_files.ca_file == null ? var.ca_file : local.first_files.ca_file
     cert_file = local.first_files.ca_file == null ? null : local.first_files.cert_file
     key_file  = local.first_files.ca_file == null ? null : local.first_files.key_file
   }
-  description = "The tls block that the inventory needs, if it has none."
+  description = "The tls block that the inventory needs, if it has none, or one without a client certificate."
 }

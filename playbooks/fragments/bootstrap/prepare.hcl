@@ -2,7 +2,7 @@
 task "playbook" "prepare_hosts" {
   when   = length(concat(local.lacking_etcd, local.lacking_certificates)) > 0
   source = "prepare-host.hcl"
-  with   = merge(local.signing, { hosts = cluster.members, version = local.version_to_install })
+  with   = merge(local.signing, { hosts = local.preparing.hosts, version = local.version_to_install })
 }
 
 locals {

@@ -1,7 +1,13 @@
-# The files of a cluster that gets TLS, unless the inventory has server_tls.
+# The files of a cluster that gets TLS, unless the inventory has server_tls. Uses local.client_cert_auth.
 variable "client_cert_auth" {
-  default     = false
-  description = "Require each client to present a certificate signed by the CA. Members always require certificates from each other."
+  type        = bool
+  default     = null
+  description = "Require each client to present a certificate signed by the CA. Default: client_cert_auth of the inventory; without it, true only for a new cluster that has no auth block. Members always require certificates from each other."
+
+  validation {
+    condition     = var.client_cert_auth != false || cluster.client_cert_auth != true
+    error_message = "The inventory requires client certificates. To do without them, write client_cert_auth = false there, and remove ca_file from server_tls."
+  }
 }
 
 variable "directory" {
@@ -21,8 +27,8 @@ locals {
   for_clients = {
     cert_file        = "${local.directory}/server.pem"
     key_file         = "${local.directory}/server-key.pem"
-    ca_file          = var.client_cert_auth ? local.ca : null
-    client_cert_auth = var.client_cert_auth
+    ca_file          = local.client_cert_auth ? local.ca : null
+    client_cert_auth = local.client_cert_auth
   }
   for_peers = {
     peer_cert_file        = "${local.directory}/peer.pem"

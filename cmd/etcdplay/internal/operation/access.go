@@ -2,6 +2,7 @@ package operation
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -14,9 +15,11 @@ import (
 const outputTLS, outputAuth = "inventory_tls", "inventory_auth"
 
 // adoptAccess gives a program whose inventory has no tls or no auth block the one that its outputs name, if
-// they do not depend on tasks. A cluster that does not ask for them yet ignores both. So a run that turns TLS
-// or authentication on reaches its cluster all the way, and so do its resume and its abort.
+// they do not depend on tasks. It also replaces a tls block that lacks a client certificate. A cluster that does not
+// ask for them yet ignores both. So a run that turns TLS, client certificates or authentication on reaches its
+// cluster all the way, and so do its resume and its abort.
 func adoptAccess(p *engine.Program) {
+	stated := p.Cluster
 	for _, o := range p.Outputs {
 		if o.Name != outputTLS && o.Name != outputAuth || len(o.Value.Tasks()) > 0 {
 			continue
@@ -24,10 +27,49 @@ func adoptAccess(p *engine.Program) {
 		v, found := o.Value.Eval(nil)
 		switch {
 		case found.HasErrors(): // the plan reports it
-		case o.Name == outputTLS && p.Cluster.TLS == engine.TLS{} && tlsOf(v) != nil:
+		case o.Name == outputTLS && tlsOf(v) != nil && tlsOf(v).Replaces(p.Cluster.TLS):
+			serverName := p.Cluster.TLS.ServerName
 			p.Cluster.TLS = *tlsOf(v)
+			p.Cluster.TLS.ServerName = serverName
 		case o.Name == outputAuth && p.Cluster.Auth == engine.Auth{} && authOf(v) != nil:
 			p.Cluster.Auth = *authOf(v)
+		}
+	}
+	if p.Cluster.TLS != stated.TLS || p.Cluster.Auth != stated.Auth {
+		shareAccess(p, p.Cluster)
+	}
+}
+
+// shareAccess gives the credentials of c to a program, and to the playbooks that it calls. These are bound to the
+// inventory, which may lack them. p may be nil.
+func shareAccess(p *engine.Program, c engine.Cluster) {
+	if p == nil {
+		return
+	}
+	p.Cluster.TLS, p.Cluster.Auth = c.TLS, c.Auth
+	for _, phase := range p.Phases {
+		for _, t := range slices.Concat(phase.Tasks, phase.Rescue, phase.Always) {
+			if t.Call == nil {
+				continue
+			}
+			bind := t.Call.Bind
+			t.Call.Bind = func(with cty.Value, s *engine.Scope) (*engine.Program, engine.Diagnostics) {
+				called, found := bind(with, s)
+				shareAccess(called, c)
+				return called, found
+			}
+		}
+	}
+}
+
+// shareAccessWithHooks is shareAccess for the hooks of a program.
+func shareAccessWithHooks(p *engine.Program) {
+	for _, h := range p.Hooks {
+		bind := h.Bind
+		h.Bind = func(host string, status cty.Value) (*engine.Program, engine.Diagnostics) {
+			hook, found := bind(host, status)
+			shareAccess(hook, p.Cluster)
+			return hook, found
 		}
 	}
 }
@@ -45,6 +87,12 @@ func (op *Operation) findAdoptedLogin() *engine.Auth {
 		return &adopted
 	}
 	return nil
+}
+
+// hasAdoptedCertificate reports whether the run presents a client certificate, and the inventory names none.
+func (op *Operation) hasAdoptedCertificate() bool {
+	stated, err := op.Bound.Choose(op.Program.Cluster.Name)
+	return err == nil && !stated.TLS.HasCertificate() && op.Program.Cluster.TLS.HasCertificate()
 }
 
 // tlsOf returns nil for what is not an object with arguments of a tls block.

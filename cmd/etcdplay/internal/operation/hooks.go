@@ -47,6 +47,7 @@ func (b *Binding) addHooks(inv *inventory.Inventory) error {
 	}
 	hooks, ds := b.hooks.Bind(inv, values, b.Identity, p.Name)
 	p.Hooks = hooks
+	shareAccessWithHooks(p)
 	for _, h := range inv.Hooks {
 		c := engine.SiteChange{Kind: "hook", What: fmt.Sprintf("%q %q", h.Kind, h.Header.Name), File: h.File.Name, Line: h.Header.Range.Start.Line}
 		if b.Invocation.SkipHooks {

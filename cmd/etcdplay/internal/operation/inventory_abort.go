@@ -18,7 +18,7 @@ func (op *Operation) observeAborted(known inventory.Facts) inventory.Facts {
 		f.ID, f.Token = cmp.Or(known.ID, f.ID), cmp.Or(known.Token, f.Token)
 	}
 	f.Auth = op.findAdoptedLogin()
-	isUnchanged := f.ID == "" && f.Auth == nil && len(f.DataDirs) == 0 && len(f.After) <= len(f.Before)
+	isUnchanged := f.ID == "" && f.Auth == nil && f.TLS == nil && len(f.DataDirs) == 0 && len(f.After) <= len(f.Before)
 	switch {
 	case known.Members != nil:
 		f.Members, f.After, f.NewHosts = known.Members, known.After, nil
@@ -53,6 +53,9 @@ func (op *Operation) addPlaybookFacts(c *Comparison) inventory.Facts {
 			}
 		}
 	}
+	if op.hasOutput(outputTLS) && op.hasLockedOutInventory(c) {
+		f.TLS = &cluster.TLS
+	}
 	if op.hasOutput("inventory_created") {
 		f.Created, f.ID, f.Hosts = cluster, c.Live.ID, map[string]engine.MemberSpec{}
 		if cluster.TLS != (engine.TLS{}) {
@@ -63,6 +66,20 @@ func (op *Operation) addPlaybookFacts(c *Comparison) inventory.Facts {
 		}
 	}
 	return f
+}
+
+// hasLockedOutInventory reports whether a member asks for a client certificate at the inventory's endpoints, and only
+// the run has one.
+func (op *Operation) hasLockedOutInventory(c *Comparison) bool {
+	if op.Program.Cluster.Scheme != "https" || !op.hasAdoptedCertificate() {
+		return false
+	}
+	for _, i := range c.installed {
+		if t := i.Member.ServerTLS; t != nil && t.CAFile != "" {
+			return true
+		}
+	}
+	return false
 }
 
 func (op *Operation) hasOutput(name string) bool {

@@ -150,6 +150,9 @@ func (op *Operation) findOutdatedTimers(observed inventory.Facts, left []string)
 		if observed.Auth != nil {
 			o.AssumeNoLogin()
 		}
+		if op.hasAdoptedCertificate() && observed.TLS != nil { // earlier releases have not recorded it
+			o.LacksCertificate = o.LacksCertificate || (o.Certificate == "" && !o.UsesHostCertificate)
+		}
 		parts := o.FindOutdated(s)
 		if follows := world.SharesAddress(o.ListWaysToFollow(parts, s, ""), clientURLs); len(parts) > 0 && !follows {
 			sentences = append(sentences, o.DescribeOutdated(parts)+" When the inventory is correct, update the copy: `"+o.Update(site.SelectionOf(op.Invocation))+"`")

@@ -51,6 +51,8 @@ type Origin struct {
 	// its own host also has to stay a member.
 	FollowsMembers      bool `json:"follows_members,omitempty"`
 	UsesHostCertificate bool `json:"uses_host_certificate,omitempty"`
+	// LacksCertificate says that it presents no client certificate.
+	LacksCertificate bool `json:"lacks_certificate,omitempty"`
 	// Certificate is the client certificate that was issued for the timer, in PEM; "" if it has none of its own.
 	Certificate string `json:"certificate,omitempty"`
 }
@@ -120,6 +122,7 @@ const (
 	partLogin   = "auth block"
 	partFiles   = "files of the tls block"
 	partKeys    = "keys in identity_files"
+	partClient  = "client certificate"
 	partCA      = "CA"     // which has no digest: the timer's certificate shows it
 	partScheme  = "scheme" // which has no digest: the endpoints show it, also those of an earlier release
 )
@@ -264,6 +267,9 @@ func (o *Origin) FindOutdated(s Subject) []string {
 		return !slices.Contains(s.Cluster.Endpoints, url) && slices.Contains(s.Cluster.Endpoints, world.WithTLS(url))
 	}) {
 		parts = append(parts, partScheme)
+	}
+	if o.LacksCertificate && s.Cluster.TLS.HasCertificate() && pki.SecureURLs(o.Endpoints) != nil {
+		parts = append(parts, partClient)
 	}
 	if o.HasOldCertificates(s) {
 		parts = append(parts, partFiles)

@@ -354,3 +354,16 @@ func TestWaysToFollow(t *testing.T) {
 		}
 	}
 }
+
+func TestOutdatedWithoutCertificate(t *testing.T) {
+	o, s := origin(), subject()
+	s.Cluster.Endpoints = []string{"https://10.0.0.1:2379"}
+	o.Digests, o.Endpoints, o.LacksCertificate = s.Digests(true), s.Cluster.Endpoints, true
+	if got := o.FindOutdated(s); len(got) > 0 {
+		t.Errorf("while the inventory has no client certificate either: got %q", got)
+	}
+	s.Cluster.TLS.OnHosts = true
+	if got := strings.Join(o.FindOutdated(s), ", "); got != "client certificate" {
+		t.Errorf("got %q, want the client certificate", got)
+	}
+}

@@ -171,6 +171,8 @@ func (l *Life) judgeData(ctx context.Context, event string, mustStay keys) error
 
 // announcements has, by the code of a warning, texts with which a job announces it.
 var announcements = map[string][]string{
+	"auth-off":                  {"etcdplay run enable-auth"},
+	"client-certs-off":          {"close_http"},
 	"backup-old":                {"etcdplay run backup"},
 	"recording-unusable":        {"etcdplay run backup"},
 	"initial-cluster-state-new": {"initial-cluster-state=existing"},

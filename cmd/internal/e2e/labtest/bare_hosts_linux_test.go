@@ -86,7 +86,7 @@ func (s bareSite) await(command, want string, hosts ...int) (out string) {
 	s.t.Helper()
 	for _, host := range hosts {
 		s.eventually(command+" prints "+want, func() bool {
-			out, _ = s.tryShell(host, "/opt/etcd/etcdctl --cacert /etc/etcd-tls/ca.pem --endpoints https://"+address(host)+":2379 "+command) // it may not serve yet
+			out, _ = s.tryShell(host, "cd /etc/etcd-tls && /opt/etcd/etcdctl --cacert ca.pem --cert server.pem --key server-key.pem --endpoints https://"+address(host)+":2379 "+command) // it may not serve yet
 			return strings.Contains(out, want)
 		})
 	}
@@ -130,7 +130,7 @@ func TestLabBareHosts(t *testing.T) {
 	s.inFiles(`sed -i '/ version /s/".*"/"` + s.releases["3.7"] + `"/' inventory.hcl`) // which no later host may get
 
 	s.strip(2)
-	s.inFiles(`sed '/ install {/,/^}/c tls { ca_file = "ca.pem" }\n}' inventory.hcl >without.hcl`)
+	s.inFiles(`sed '/ install {/,/^}/c tls { on_hosts = true }\n}' inventory.hcl >without.hcl`)
 	refusal := s.etcdplay(1, "run", "replace-member", "--var", "failed=n2", "--yes", "-i", filepath.Join(s.files, "without.hcl"))
 	s.expectTexts(refusal, "lacks the user etcd, the binary /usr/local/bin/etcd, a unit for etcd and certificates", "install {", "certificates {")
 	s.shell(2, "! id etcd")

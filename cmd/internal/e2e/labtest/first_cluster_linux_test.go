@@ -40,7 +40,10 @@ func TestLabBareFirewall(t *testing.T) {
 	s.await("put greeting hello", "OK", 1)
 	s.expectMembers(1, 2)
 	report, _ := s.attempt(nil, "check", "--verbose") // it warns that there is no backup
-	s.expectTexts(report, "Anybody who can connect to", "has no key usage")
+	s.expectTexts(report, "2 of 2", "has no key usage")
+	if strings.Contains(report, "Anybody who can connect to") {
+		t.Errorf("the new cluster is open:\n%s", report)
+	}
 }
 
 // TestLabBareManual follows the manual, with one host whose /usr/local/bin is read-only.
@@ -80,4 +83,8 @@ func TestLabBareManual(t *testing.T) {
 	if !strings.Contains(report, "1 of 1") || strings.Contains(report, "open-to-network") || strings.Contains(report, "ca-key-usage") {
 		t.Errorf("want a member that serves, without notes about access:\n%s", report)
 	}
+
+	// The inventory does not say that the member requires certificates. The timer's first backup shows that it has one.
+	s.inFiles(`sed -i 's,directory = ".*etcd-backups",\n directory = "/srv/backups"\n host = "node1"\n,' inventory.hcl`)
+	s.etcdplay(0, "schedule", "backup", "--on", "node1", "--yes")
 }

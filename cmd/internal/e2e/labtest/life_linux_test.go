@@ -101,6 +101,7 @@ func killed(j drill.Job, percent int) drill.Job {
 func TestLabLifeFromBareHosts(t *testing.T) {
 	s := newBareSite(t, 4, 3)
 	s.inFiles(`sed -i 's,directory = "backups",\n directory = "/srv/backups"\n host = "n4"\n,' inventory.hcl`)
+	s.inFiles(`sed -i '/ca_key_file/a client_cert_auth = false' inventory.hcl`) // the life's clients have only a password
 	l := newLabLife(t, labHome{labSite{l: s.lab}, "n", true})
 	_, err := l.Type(l.ctx, drill.Run("bootstrap"))
 	l.must(err)

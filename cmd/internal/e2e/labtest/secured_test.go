@@ -82,8 +82,7 @@ func (f *life) inhabit() {
 	f.whole(1, 2, 3)
 }
 
-// begin makes the cluster by the playbook. The inventory names the user already
-// that etcd will have afterwards.
+// begin makes the cluster by the playbook, which also creates the inventory's user.
 func (f *life) begin() {
 	inventory := f.lab.inventory(f.user, 3, nil)
 	run := []string{"run", "bootstrap", "--yes", "-i", inventory, "--var", "etcd=/opt/etcd/etcd"}
@@ -93,7 +92,9 @@ func (f *life) begin() {
 	}
 	f.shell(2, "chown etcd:etcd "+labCerts+"/member-key.pem")
 	f.etcdplay(0, run...)
-	f.inhabit()
+	f.members, f.locked = 3, true
+	f.etcdctl(1, "put", "greeting", "hello")
+	f.whole(1, 2, 3)
 }
 
 // check finds a key of a running member that etcd's user cannot read.

@@ -77,8 +77,8 @@ func (j *judge) lacksHTTPS(m world.Member) bool {
 	return sharesURL(secure, m.PeerURLs) && (!h.Start.Known || sharesURL(secure, h.Start.PeerURLs))
 }
 
-// judgeTLS is for a cluster that is on its way from http to https. It serves in each of these states, and
-// somebody may have stopped on purpose, so a person decides when it goes on.
+// judgeTLS is for a cluster that is on its way from http to https, and to client certificates. It serves in each of
+// these states, and somebody may have stopped on purpose, so a person decides when it goes on.
 func (j *judge) judgeTLS() {
 	p := j.findTLSProgress()
 	left := TLSPartlyEnabled{StalePeerURLs: p.stale}
@@ -90,6 +90,7 @@ func (j *judge) judgeTLS() {
 	}
 	finish := j.upkeep("enable-tls", p.vars...)
 	closeHTTP := j.upkeep("enable-tls", "close_http=true")
+	open := j.findOpenMembers()
 	switch {
 	case len(left.PlainClients) > 0, len(left.PlainPeers) > 0, len(left.StalePeerURLs) > 0:
 		j.add(Warning, "tls-unfinished", wholeCluster, left).offer(finish)
@@ -99,6 +100,8 @@ func (j *judge) judgeTLS() {
 		j.add(Warning, "tls-unfinished", wholeCluster, HTTPPartlyClosed{p.both}).offer(closeHTTP)
 	case len(p.reopening) > 0:
 		j.add(Warning, "tls-unfinished", wholeCluster, HTTPInInventory{p.reopening}).offer(closeHTTP)
+	case len(open.OverHTTP) > 0, len(open.OverHTTPS) > 0:
+		j.add(Warning, "client-certs-off", wholeCluster, open).offer(j.chooseClosing(open))
 	case len(p.both) > 0:
 		j.add(Note, "http-open", wholeCluster, HTTPOpen{}).offer(closeHTTP)
 	}

@@ -287,6 +287,11 @@ type (
 	HTTPInInventory struct{ Members []string }
 	// HTTPOpen is members that serve both http and https.
 	HTTPOpen struct{}
+	// ClientCertsOff has the members that admit clients without the certificate that the inventory requires.
+	ClientCertsOff struct {
+		OverHTTP, OverHTTPS []string
+		NotRestarted        []string // those of OverHTTPS whose next start requires certificates
+	}
 	// AuthOff is an inventory with credentials that the cluster does not ask for.
 	AuthOff struct{}
 

@@ -191,6 +191,7 @@ type Start struct {
 	InContainer        bool
 	PeerURLs           []string // that it advertises
 	ListenClientURLs   []string
+	ListenHTTPURLs     []string `json:",omitempty"` // of listen-client-http-urls
 	ListenPeerURLs     Setting
 	PeerListeners      []netip.AddrPort
 	PeerListenersKnown bool

@@ -34,6 +34,7 @@ func noteStart(h *facts.Host, start etcdunit.Start) {
 		InContainer:        start.InContainer(),
 		PeerURLs:           peerURLs,
 		ListenClientURLs:   strings.Split(start.Effective("listen-client-urls"), ","),
+		ListenHTTPURLs:     lists.Without(strings.Split(start.Value("listen-client-http-urls"), ","), ""),
 		ListenPeerURLs:     maskSetting(start, "listen-peer-urls"),
 		PeerListeners:      inspect.ParseListeners(etcdflags.Effective(start.Value, "listen-peer-urls")),
 		PeerListenersKnown: unclear == "" && start.ShowsAll(),

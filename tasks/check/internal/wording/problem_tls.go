@@ -76,6 +76,11 @@ func (w Writer) tlsProblem(f *diagnose.Finding) *Text {
 			"Run this command, and update the inventory with the lines that it prints. Members that serve only https are not restarted.")
 	case diagnose.HTTPOpen:
 		return say("The members serve clients with http as well as with https.", "When all clients use https, turn off http."+w.pause())
+	case diagnose.ClientCertsOff:
+		return say("The inventory requires client certificates, but clients without one are admitted."+
+			when(len(p.OverHTTP) > 0, " http is served by "+w.names(p.OverHTTP)+".")+
+			when(len(p.OverHTTPS) > 0, " https needs no certificate on "+w.names(p.OverHTTPS)+"."),
+			"If that is intended, write client_cert_auth = false into the inventory. Otherwise give each client a certificate, and run this command."+w.pause())
 	case diagnose.AuthOff:
 		return say("The inventory has credentials, but authentication is off. Every client can read and write everything.",
 			"If that is intended, remove the auth block. Otherwise enable authentication once all clients have credentials.")

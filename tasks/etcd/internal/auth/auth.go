@@ -203,6 +203,9 @@ func planAuth(p engine.Planning, a authArgs, s authState) (engine.Planned, authR
 }
 
 func precheckAuth(ctx context.Context, l engine.Look, a authArgs, w *world.World) error {
+	if _, err := access.Password(l.Cluster.Auth); err != nil { // the plan of a new cluster sends no request that would report it
+		return err
+	}
 	if err := access.PrecheckRoot(ctx, l, a, w); err != nil || a.Enabled == nil || !*a.Enabled {
 		return err
 	}

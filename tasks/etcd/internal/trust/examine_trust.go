@@ -50,6 +50,9 @@ type Certificate struct {
 
 	CAWithoutKeyUsage string `json:",omitempty"` // the subject of such a CA above the certificate
 
+	// Only one of these is set, and neither if the handshake did not get that far.
+	AsksCaller, AdmitsAll bool `json:",omitempty"` // whether the member asks callers for a certificate
+
 	Accepts pki.Subjects `json:"-"` // the authorities that the member has loaded
 }
 

@@ -2,14 +2,17 @@ package trust
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
 // fitCertificates is remembered for a host on which etcd_certificates has found no problem.
@@ -24,6 +27,14 @@ func observeCertificates(ctx context.Context, l engine.Look, a CertificatesArgs)
 // FindTLSProblems says why a new member with this start, on the task's host, does not fit the TLS of the members
 // in c. A playbook that has checked the host with etcd_certificates has decided that by its own limits.
 func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c *world.Cluster) (problems []string, err error) {
+	isOpen, err := isMoreOpen(ctx, l, start, c)
+	if err != nil {
+		return nil, err
+	}
+	if isOpen {
+		return []string{"it would admit clients without a certificate, which the members refuse; write their ca_file into server_tls in the inventory, " +
+			"and if your own template writes its settings, add trusted-ca-file there"}, nil
+	}
 	if fit, _ := memo.Get[fitCertificates](l.Kept, l.Host.Name()); fit {
 		return nil, nil
 	}
@@ -45,6 +56,21 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 	}
 	found, err := checkCertificates(ctx, l, a)
 	return found.Problems, err
+}
+
+// isMoreOpen reports whether the start asks clients for no certificate, while each member that answers asks for one.
+func isMoreOpen(ctx context.Context, l engine.Look, start etcdunit.Start, c *world.Cluster) (bool, error) {
+	own := plans.ValueOr(readMember(start).ServerTLS, access.ViaTLS{})
+	if own.CertFile == nil || own.CAFile != nil || own.ClientCertAuth {
+		return false, nil
+	}
+	urls := lists.FlatMap(access.ListLiveVoters(*c), func(m world.Member) []string { return m.ClientURLs })
+	a, err := access.New(l, access.Reach{})
+	if err != nil {
+		return false, err
+	}
+	answers := lists.Filter(pki.Caller{Dial: a.Dial}.Shake(ctx, pki.SecureURLs(urls)...), func(a pki.Answer) bool { return a.IsAsked || a.Err == nil })
+	return len(answers) > 0 && !slices.ContainsFunc(answers, func(a pki.Answer) bool { return !a.IsAsked }), nil
 }
 
 // readMember returns the URLs and the certificate files of a start.

@@ -96,6 +96,7 @@ func (a *applyCommand) run() (err error) {
 	}
 	end := applyEnd{Jobs: len(a.done), Left: a.comparison.Open(), IsPlanned: isPlanned, cluster: a.facts.Wanted.Name}
 	end.hasNote, end.unread = len(a.comparison.Differences) > len(end.Left), a.comparison.Unread
+	end.excludesHTTP = a.facts.Wanted.ClientCerts == engine.ClientCertsRequired
 	if a.out.File != "" && !isPlanned {
 		a.ui.Notice("plan", "", "There is no job to plan, so "+a.out.File+" was not written.")
 	}

@@ -108,6 +108,8 @@ type applyEnd struct {
 	cluster string
 	unread  []string // see drift.Comparison
 	hasNote bool     // the inventory has an outdated version
+
+	excludesHTTP bool // only a host shows a listener that its member does not advertise
 }
 
 func (e applyEnd) describe() (result, sentence string) {
@@ -132,7 +134,11 @@ func (e applyEnd) describeUnread() string {
 	if len(e.unread) == 0 {
 		return ""
 	}
-	return " Not compared: the data directory on " + prose.List(e.unread) + ", where etcdplay cannot log in."
+	what := "the data directory"
+	if e.excludesHTTP {
+		what += " and listeners with http"
+	}
+	return " Not compared: " + what + " on " + prose.List(e.unread) + ", where etcdplay cannot log in."
 }
 
 func (e applyEnd) text(p render.Paint, isFirst bool) string {

@@ -107,6 +107,7 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 		return nil, err
 	}
 	r.addPassword(pb, s, ui.Site.Environ)
+	r.addClientCertAuth(pb, ui.Site.Environ)
 	if err := r.fitCredentials(ctx, ui, pb, dir); err != nil {
 		return nil, err
 	}

@@ -68,6 +68,17 @@ func (r *rehearsing) addAuthority(pb *hcl.Playbook, s *sandbox.Sandbox, environ 
 	return nil
 }
 
+// addClientCertAuth passes the inventory's client_cert_auth as a variable, because the inventory of a sandbox has no
+// certificates block.
+func (r *rehearsing) addClientCertAuth(pb *hcl.Playbook, environ []string) {
+	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars}) // as in addSource
+	for _, in := range inputs {
+		if in.Name == "client_cert_auth" && in.Value.IsNull() && r.site.ClientCerts == engine.ClientCertsRequired {
+			r.setVar(in.Name, "true")
+		}
+	}
+}
+
 // addPassword gives the password of the sandbox to a playbook that is given that of the inventory's root. Another
 // one stays, and is refused as by the real cluster.
 func (r *rehearsing) addPassword(pb *hcl.Playbook, s *sandbox.Sandbox, environ []string) {

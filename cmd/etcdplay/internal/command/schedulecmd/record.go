@@ -84,7 +84,13 @@ func openRecorder(ui *console.Console, ref string, t site.Target) (*recorder, er
 	if err != nil {
 		return nil, err
 	}
+	if c := bound.Program.Cluster; c.Certificates != nil && c.Scheme == "https" && !c.TLS.HasCertificate() {
+		err = bound.ReadHosts(context.Background()) // only they show whether the members ask for a client certificate
+	}
 	bound.Close()
+	if err != nil {
+		return nil, err
+	}
 	pb, _, _, err := ui.Site.ReadPlaybook(bound.Invocation.Playbook) // Bind has printed its warnings
 	if err != nil {
 		return nil, err

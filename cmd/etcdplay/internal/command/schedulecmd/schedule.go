@@ -223,6 +223,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		return nil, nil, err
 	}
 	copied := op.Bound.Copy(job.Cluster)
+	copied.Cluster.TLS = op.Program.Cluster.TLS // the hosts may have shown that it needs their certificate
 	if copied.Hooks, err = op.CopyHooks(); err != nil {
 		return nil, nil, err
 	}
@@ -255,6 +256,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	origin.Operator, origin.Certificate = ui.Site.User(), string(issued.Encode())
 	origin.FollowsMembers = !runs.ChangesCluster(op.Program) && !logsInToMembers(op.Program.Cluster, target)
 	origin.UsesHostCertificate = target.OwnTLS != nil
+	origin.LacksCertificate = !op.Program.Cluster.TLS.HasCertificate()
 	for _, n := range copied.Notices { // Prepare has put their URLs into files
 		n.Range = engine.Range{}
 		origin.Notices = append(origin.Notices, n)

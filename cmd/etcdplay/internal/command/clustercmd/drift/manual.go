@@ -16,11 +16,12 @@ import (
 
 // subjects has the findings of check that are such differences.
 var subjects = map[string]Subject{
-	"tls-unfinished":  TLS,
-	"auth-off":        Auth,
-	"address-changed": Addresses,
-	"timer-outdated":  Timer,
-	"timer-missing":   Timer,
+	"tls-unfinished":   TLS,
+	"client-certs-off": TLS,
+	"auth-off":         Auth,
+	"address-changed":  Addresses,
+	"timer-outdated":   Timer,
+	"timer-missing":    Timer,
 }
 
 func isWarning(f check.Finding) bool { return f.Level > check.Note }
@@ -44,7 +45,7 @@ func (f Facts) listFoundByCheck() (all []Difference) {
 // compareTLS finds a source of certificates for a cluster that has none. check finds a change to TLS that has begun.
 func (f Facts) compareTLS() []Difference {
 	usesTLS := slices.ContainsFunc(f.Report.Cluster.Members, func(m world.Member) bool { return hasHTTPS(slices.Concat(m.ClientURLs, m.PeerURLs)) })
-	if f.Wanted.Certificates == nil || usesTLS || len(f.findings("tls-unfinished")) > 0 {
+	if f.Wanted.Certificates == nil || usesTLS || len(f.findings("tls-unfinished", "client-certs-off")) > 0 {
 		return nil
 	}
 	return []Difference{{
