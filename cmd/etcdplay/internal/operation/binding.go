@@ -63,6 +63,7 @@ type Binding struct {
 	values         hcl.Values
 	jobOfFile      etcdunit.Job    // "" unless Invocation.Leaving has hosts, which would make a move look like a replacement
 	isFollowed     bool            // the cluster's ID and endpoints are those that a timer or a recorder has found
+	hasBegun       bool            // the run is a past one, and its inventory has not changed
 	inventoryFiles []string        // those of the sources that are the inventory
 	ended          context.Context // by end: at Close, after a refused host key, or when a job is lost
 	end            context.CancelFunc
@@ -122,7 +123,8 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	if err := b.addHooks(b.Bound); err != nil {
 		return nil, err
 	}
-	b.keepPlainBackups(src.Past)
+	b.hasBegun = src.Past != nil && src.Past.Inventory == program.Inventory
+	b.keepPlainBackups(&program.Cluster)
 	if src.job != nil {
 		b.Scrub = &src.job.Scrub
 	}

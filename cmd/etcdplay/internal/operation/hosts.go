@@ -124,6 +124,7 @@ func (b *Binding) complete(found map[string]engine.Installation) error {
 		return err
 	}
 	adoptAccess(full)
+	b.keepPlainBackups(&full.Cluster)
 	if b.isFollowed {
 		full.Cluster.ID, full.Cluster.Endpoints = b.Program.Cluster.ID, b.Program.Cluster.Endpoints
 	}
