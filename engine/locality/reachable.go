@@ -38,6 +38,9 @@ func AdviseReachable(h engine.HostSpec, peerURLs []string) string {
 		return ""
 	}
 	text := fmt.Sprintf("In the inventory, set these lines in the member block of %s: %s.", h.Name, strings.Join(lines, "; "))
+	if strings.Contains(text, unknownAddress) {
+		text += fmt.Sprintf(" Replace %s with the address that %s has on that host.", unknownAddress, h.Address)
+	}
 	if opensClientPort {
 		text += " Other machines can then connect to its client port."
 	}
@@ -51,6 +54,8 @@ func advertiseAt(address string, urls []string) []string {
 	return []string{replaceHost(urls[0], address)}
 }
 
+const unknownAddress = "IP_ADDRESS"
+
 // listenAt keeps the loopback URLs, which programs on the host may use. etcd cannot listen at a name.
 func listenAt(address string, urls []string) []string {
 	isWildcard := func(u string) bool { return net.ParseIP(HostOf(u)).IsUnspecified() }
@@ -58,7 +63,7 @@ func listenAt(address string, urls []string) []string {
 		return urls
 	}
 	if _, err := netip.ParseAddr(address); err != nil {
-		return []string{replaceHost(urls[0], "0.0.0.0")}
+		address = unknownAddress
 	}
 	return lists.AppendNew([]string{replaceHost(urls[0], address)}, urls...)
 }

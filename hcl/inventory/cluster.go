@@ -23,6 +23,7 @@ type cluster struct {
 	serverTLS *engine.ServerTLS // of members whose host has no server_tls of its own
 	settings  map[string]string // of all members
 	labels    map[string]string
+	narrow    []string // the members whose blocks state where they listen, and not that this is on all addresses
 
 	certificatesRule, serverTLSRule engine.ClientCertRule // the argument client_cert_auth of these blocks
 

@@ -58,7 +58,6 @@ func TestComplete(t *testing.T) {
 		}
 	}
 	named := installed("node-5", "node-5.example").Member
-	named.ListenPeerURLs, named.ListenClientURLs = []string{"https://0.0.0.0:3380"}, []string{"https://0.0.0.0:3379"}
 	if d := cmp.Diff(named, hosts[4].Member); d != "" {
 		t.Errorf("a host with a name for its address (-want +got):\n%s", d)
 	}
@@ -119,7 +118,7 @@ func TestModel(t *testing.T) {
 	}{
 		"an address":              {engine.HostSpec{Name: "a", Address: "10.0.0.1"}, "http://10.0.0.1:2380", engine.HostSpec{Name: "b", Address: "10.0.0.2"}, "http://10.0.0.2:2380 http://10.0.0.2:2380"},
 		"IPv6":                    {engine.HostSpec{Name: "a", Address: "fd00::1"}, "http://[fd00::1]:2380", engine.HostSpec{Name: "b", Address: "fd00::2"}, "http://[fd00::2]:2380 http://[fd00::2]:2380"},
-		"a name":                  {engine.HostSpec{Name: "a", Address: "a.example"}, "http://a.example:2380", engine.HostSpec{Name: "b", Address: "b.example"}, "http://b.example:2380 http://0.0.0.0:2380"},
+		"a name":                  {engine.HostSpec{Name: "a", Address: "a.example"}, "http://a.example:2380", engine.HostSpec{Name: "b", Address: "b.example"}, "http://b.example:2380 http://b.example:2380"},
 		"a name for clients":      {engine.HostSpec{Name: "a", Address: "10.0.0.1"}, "http://a.etcd.local:2380", engine.HostSpec{Name: "b", Address: "10.0.0.2"}, "http://b.etcd.local:2380 http://10.0.0.2:2380"},
 		"a name of its own":       {engine.HostSpec{Name: "a", Address: "10.0.0.1"}, "http://first.local:2380", engine.HostSpec{Name: "b", Address: "10.0.0.2"}, "http://10.0.0.2:2380 http://10.0.0.2:2380"},
 		"an address of a sandbox": {engine.HostSpec{Name: "a", Address: "127.0.7.1"}, "http://127.0.7.1:2380", engine.HostSpec{Name: "b", Address: "127.0.7.2"}, "http://127.0.7.2:2380 http://127.0.7.2:2380"},
@@ -135,12 +134,12 @@ func TestModel(t *testing.T) {
 }
 
 // TestDefaultsFollowLayout checks that only Container Linux serves the port of old clients,
-// and that no member listens on a name.
+// and that a name does not become all addresses.
 func TestDefaultsFollowLayout(t *testing.T) {
 	for layout, want := range map[string]string{
-		"etcd-member": "http://0.0.0.0:2379 http://0.0.0.0:4001",
-		"debian":      "http://0.0.0.0:2379",
-		"other":       "http://0.0.0.0:2379",
+		"etcd-member": "http://node-3.example:2379 http://0.0.0.0:4001",
+		"debian":      "http://node-3.example:2379",
+		"other":       "http://node-3.example:2379",
 	} {
 		inv, found := load(t, strings.Replace(addressesOnly, "cluster \"c\" {", "cluster \"c\" {\n  layout = \""+layout+"\"", 1))
 		if found.HasErrors() {

@@ -283,7 +283,11 @@ func describeMember(h engine.HostSpec, c *cluster, whole, statesName bool) strin
 		{"listen_peer_urls", m.ListenPeerURLs, usual.ListenPeerURLs},
 		{"listen_client_urls", m.ListenClientURLs, usual.ListenClientURLs},
 	} {
-		isGuess := !whole && strings.HasPrefix(list.name, "listen_")
+		listens := strings.HasPrefix(list.name, "listen_")
+		if listens && !canListenOn(list.urls) { // a DNS name, which a run resolves
+			continue
+		}
+		isGuess := !whole && listens
 		if whole || c.model != nil || (!isGuess && !slices.Equal(list.urls, list.usual)) {
 			fmt.Fprintf(&own, "%s = %s\n", list.name, quoteList(list.urls))
 		}

@@ -100,9 +100,9 @@ func urlLists() []urlList {
 	return []urlList{
 		{"peer_urls", false, "read from the host; else derived from another member; else the address of the host with port 2380", "The URLs at which other members reach this member. They must be different for each member."},
 		{"client_urls", false, "read from the host; else derived from another member; else the address of the host with port 2379", "The URLs at which clients reach this member."},
-		{"listen_peer_urls", true, "read from the host; else derived from another member; else 0.0.0.0 with port 2380", "The URLs on which this member listens for other members."},
+		{"listen_peer_urls", true, "read from the host; else derived from another member; else 0.0.0.0 with port 2380, unless all other members state narrower ones", "The URLs on which this member listens for other members."},
 		{"listen_client_urls", true, "read from the host; else derived from another member; " +
-			"else the address of the host with port 2379 (0.0.0.0 if that is a name) and, with layout etcd-member and http, also 0.0.0.0 with port 4001", "The URLs on which this member listens for clients."},
+			"else the address of the host with port 2379 (a DNS name is resolved on the host) and, with layout etcd-member and http, also 0.0.0.0 with port 4001", "The URLs on which this member listens for clients."},
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,6 +53,8 @@ type Inventory struct {
 	clusters  map[string]*cluster // by name
 	memberOf  map[string]string   // the cluster of a host, by the host's name
 	reachedAs *Inventory          // see ReachedAs; nil without any
+
+	listenURLs map[string]engine.MemberSpec // see WithListenURLs
 	// statesSetups is whether a member block states one of setupArguments.
 	statesSetups bool
 
@@ -113,7 +114,9 @@ func (inv *Inventory) Hosts(cluster engine.Cluster) []engine.HostSpec {
 		if own, isMember := inv.memberOf[h.spec.Name]; isMember {
 			c = inv.clusters[own]
 		}
-		spec := h.resolve(c)
+		placed := *h
+		fillMember(&placed.spec.Member, inv.listenURLs[h.spec.Name])
+		spec := placed.resolve(c)
 		if inv.reachedAs != nil {
 			if now := inv.reachedAs.hostNamed[spec.Name]; now != nil {
 				spec.Address, spec.Connection = now.spec.Address, now.spec.Connection
@@ -246,6 +249,9 @@ func (h *host) resolve(c *cluster) engine.HostSpec {
 	if c.model != nil {
 		fillMember(&s.Member, c.model.memberFor(s))
 	}
+	if c.othersListenNarrowly(s.Name) {
+		fillMember(&s.Member, narrowListeners(s, c.spec.Scheme))
+	}
 	fillMember(&s.Member, defaultMember(s, c.spec))
 	if c.model == nil {
 		s.Member.ServerTLS = cmp.Or(s.Member.ServerTLS, defaultServerTLS(c.spec))
@@ -270,7 +276,7 @@ func fillMember(m *engine.MemberSpec, from engine.MemberSpec) {
 
 // defaultMember returns the settings of a member of c about which nothing is
 // known. It listens for peers on all addresses, and for clients on the address
-// of the host or, if that is a name, on all addresses: etcd listens on no names.
+// of the host. If that is a DNS name, see WithListenURLs.
 // On Container Linux it also serves old clients, without TLS, on their port.
 func defaultMember(s engine.HostSpec, c engine.Cluster) engine.MemberSpec {
 	client := memberURL(c.Scheme, s.Address, clientPort)
@@ -280,9 +286,6 @@ func defaultMember(s engine.HostSpec, c engine.Cluster) engine.MemberSpec {
 		ClientURLs:       []string{client},
 		ListenPeerURLs:   []string{memberURL(c.Scheme, allAddresses, peerPort)},
 		ListenClientURLs: []string{client},
-	}
-	if _, err := netip.ParseAddr(s.Address); err != nil {
-		m.ListenClientURLs = []string{memberURL(c.Scheme, allAddresses, clientPort)}
 	}
 	if c.Scheme == "http" && c.Layout == "etcd-member" {
 		m.ListenClientURLs = append(m.ListenClientURLs, memberURL(c.Scheme, allAddresses, oldClientPort))

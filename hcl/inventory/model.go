@@ -113,29 +113,12 @@ func (m *model) urlsFor(h engine.HostSpec, urls []string, listen bool) []string 
 		}
 		out = lists.AppendNew(out, u.String())
 	}
-	if listen {
-		return withoutCovered(out)
-	}
 	return out
-}
-
-// withoutCovered returns the URLs to listen on without those whose port is also listened on
-// with all addresses: etcd would not start.
-func withoutCovered(urls []string) []string {
-	var covered []string // ports
-	for _, text := range urls {
-		if u, err := url.Parse(text); err == nil && u.Hostname() == allAddresses {
-			covered = append(covered, u.Port())
-		}
-	}
-	return slices.DeleteFunc(urls, func(text string) bool {
-		u, err := url.Parse(text)
-		return err == nil && u.Hostname() != allAddresses && slices.Contains(covered, u.Port())
-	})
 }
 
 // hostFor returns what stands for h in a URL where the model has the name or
 // address host. A second address of h is not known, so its only one is used.
+// In a URL to listen on, that may be a DNS name: see WithListenURLs.
 func (m *model) hostFor(h engine.HostSpec, host string, listen bool) string {
 	to := h.Address
 	if _, err := netip.ParseAddr(host); err != nil && !listen && host != m.host.Address {
@@ -146,9 +129,6 @@ func (m *model) hostFor(h engine.HostSpec, host string, listen bool) string {
 		if ok {
 			to = renamed
 		}
-	}
-	if _, err := netip.ParseAddr(to); err != nil && listen {
-		return allAddresses
 	}
 	return to
 }

@@ -205,6 +205,7 @@ func (r *reader) buildInventory() *Inventory {
 	})
 	for _, c := range r.clusters {
 		inv.setClientCertRule(c)
+		c.narrow = lists.Filter(c.spec.Members, inv.statesNarrowListeners)
 		inv.setEndpoints(c)
 		inv.setSetups(c)
 		inv.Clusters = append(inv.Clusters, c.spec)

@@ -79,8 +79,10 @@ func (inv *Inventory) addToMember(c *cluster, h *host, now engine.MemberSpec) (f
 	}
 	addURLs("peer_urls", stated.PeerURLs, given.PeerURLs, now.PeerURLs)
 	addURLs("client_urls", stated.ClientURLs, given.ClientURLs, now.ClientURLs)
-	addURLs("listen_peer_urls", stated.ListenPeerURLs, given.ListenPeerURLs, now.ListenPeerURLs)
-	addURLs("listen_client_urls", stated.ListenClientURLs, given.ListenClientURLs, now.ListenClientURLs)
+	if canListenOn(slices.Concat(now.ListenPeerURLs, now.ListenClientURLs)) {
+		addURLs("listen_peer_urls", stated.ListenPeerURLs, given.ListenPeerURLs, now.ListenPeerURLs)
+		addURLs("listen_client_urls", stated.ListenClientURLs, given.ListenClientURLs, now.ListenClientURLs)
+	}
 	for _, a := range inv.unstatedSetup(c, c.spec) {
 		if a.differs(c.spec) && h.stated(a.name) == "" {
 			found = append(found, Correction{Name: a.name, Values: []string{a.on(c.spec, h.spec.Name)}})

@@ -176,9 +176,15 @@ func firstHost(urls []string) string {
 func (a args) takeSettings(ctx context.Context, m model, c *etcdunit.Configuration, own bool, rename func(string) string) error {
 	for _, flag := range lists.Union(m.conf.Flags(), c.Flags()) {
 		value, _ := m.conf.Value(flag)
-		want := rename(value)
+		want := a.withListenAddress(flag, rename(value))
 		have, _ := c.Value(flag)
-		if !isShared(flag) || a.dropinSets(flag) && have != "" || isSame(flag, have, want) || own && strings.Contains(have+want, "/") {
+		if !isShared(flag) || a.dropinSets(flag) && have != "" || own && strings.Contains(have+want, "/") {
+			continue
+		}
+		if err := checkListenable(flag, want); err != nil {
+			return err
+		}
+		if isSame(flag, have, want) {
 			continue
 		}
 		_, why := m.conf.Start().Setting(flag)

@@ -86,7 +86,9 @@ func (a args) configure(ctx context.Context, cluster engine.Cluster, c *etcdunit
 		case s.value == "":
 			err = c.Remove(ctx, s.flag)
 		default:
-			err = c.Set(ctx, s.flag, s.value)
+			if err = checkListenable(s.flag, s.value); err == nil {
+				err = c.Set(ctx, s.flag, s.value)
+			}
 		}
 		if err != nil {
 			return nil, err

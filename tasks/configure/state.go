@@ -111,6 +111,9 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 				break // the reason is below
 			}
 			err := a.takeSettings(ctx, m, c, own, rename)
+			if err == nil {
+				err = a.narrowLike(ctx, m, c)
+			}
 			if err == nil && !own {
 				s.unlikeDropin, err = a.putDropin(ctx, l.Cluster, c)
 			}

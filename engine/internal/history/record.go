@@ -310,6 +310,9 @@ type Invocation struct {
 	// Installations is what was read from the members' hosts to complete the inventory,
 	// by the name of the host.
 	Installations map[string]engine.Installation `json:"installations,omitempty"`
+	// ListenURLs has the URLs to listen on that were derived from a DNS name, by the name of the host. They have the
+	// addresses that the name was resolved to, or still the name if the run does not need them.
+	ListenURLs map[string]engine.MemberSpec `json:"listen_urls,omitempty"`
 	// Leaving are the hosts that the run counts as members although the inventory no longer lists them.
 	Leaving []string `json:"leaving,omitempty"`
 	// SkipHooks says that the inventory has hooks, and the program was made without them.

@@ -67,6 +67,8 @@ type Binding struct {
 	inventoryFiles []string        // those of the sources that are the inventory
 	ended          context.Context // by end: at Close, after a refused host key, or when a job is lost
 	end            context.CancelFunc
+
+	resolved map[string]error // the hosts whose DNS names were to be resolved, and why that has failed
 }
 
 // Bind reads and checks playbook, inventory and values. It contacts no host. The caller has to call Close.
@@ -133,8 +135,8 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	b.Hosts = b.site.NewPool(program.Cluster, program.Hosts, b.Scrub)
 	b.Hosts.OnKeyRefused = b.end
 	b.Hosts.AvoidsRefused = b.onlyBacksUp()
-	if src.Past != nil && len(src.Past.Invocation.Installations) > 0 {
-		if err := b.complete(src.Past.Invocation.Installations); err != nil {
+	if src.Past != nil {
+		if err := b.completeAsRecorded(src.Past.Invocation); err != nil {
 			b.Close()
 			return nil, err
 		}

@@ -43,7 +43,7 @@ func (b *Binding) Env() runs.Env {
 }
 
 // MakePlan plans the playbook, with what the inventory does not state taken from the hosts.
-// Nothing is read twice for it. progress may be nil, see runs.Env.Looking.
+// Nothing is read twice for it, unless a new host has a DNS name. progress may be nil, see runs.Env.Looking.
 func (b *Binding) MakePlan(ctx context.Context, progress func(runs.Event)) (*runs.Plan, error) {
 	return b.watchPlan(ctx, func(ctx context.Context) (*runs.Plan, error) {
 		if err := b.ReadHosts(ctx); err != nil {
@@ -57,7 +57,17 @@ func (b *Binding) MakePlan(ctx context.Context, progress func(runs.Event)) (*run
 		if c := b.Program.Cluster.Name; !b.Bound.NeedsHosts(c) {
 			env.Prepare = readAhead(env.Prepare, site.FindInstallation(b.Hosts, b.Bound.StatedUnit(c)))
 		}
-		return runs.MakePlan(ctx, b.Program, env)
+		for {
+			plan, err := runs.MakePlan(ctx, b.Program, env)
+			if err != nil {
+				return plan, err
+			}
+			if isOutdated, err := b.resolveFor(ctx, plan); err != nil {
+				return nil, err
+			} else if !isOutdated {
+				return plan, nil
+			}
+		}
 	})
 }
 
@@ -113,12 +123,32 @@ func (b *Binding) ReadHosts(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return b.complete(found)
+	if err := b.complete(found); err != nil || !runs.ChangesCluster(b.Program) {
+		return err
+	}
+	// The plan would find these too, but may fetch a backup on its way.
+	_, err := b.resolveNames(ctx, func(h engine.HostSpec) bool {
+		_, isRead := found[h.Name]
+		return isRead
+	})
+	return err
+}
+
+// completeAsRecorded gives a past run what it has read from the hosts.
+func (b *Binding) completeAsRecorded(past runs.Invocation) error {
+	b.Invocation.Installations, b.Invocation.ListenURLs = past.Installations, past.ListenURLs
+	if b.hasBegun && past.ListenURLs == nil {
+		b.Invocation.ListenURLs = b.deriveEarlierListenURLs()
+	}
+	if len(past.Installations)+len(b.Invocation.ListenURLs) == 0 {
+		return nil
+	}
+	return b.complete(past.Installations)
 }
 
 // complete binds the playbook again, with what was read from the hosts.
 func (b *Binding) complete(found map[string]engine.Installation) error {
-	inv := b.Bound.Complete(b.Program.Cluster.Name, found)
+	inv := b.Bound.Complete(b.Program.Cluster.Name, found).WithListenURLs(b.Invocation.ListenURLs)
 	full, ds := b.playbook.Bind(inv, b.values, b.Identity)
 	if err := exit.CheckFindings(ds, b.Sources); err != nil {
 		return err

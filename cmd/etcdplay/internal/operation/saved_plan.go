@@ -151,9 +151,10 @@ func refuseDifferences(saved *planfile.Plan, ds []planfile.Difference) error {
 func (op *Operation) refuseOtherValues() error {
 	saved := op.Saved
 	program := op.Program
-	if found := saved.Plan.Invocation.Installations; len(found) > 0 { // a variable that names a host has what was read there
+	if read := saved.Plan.Invocation; len(read.Installations)+len(read.ListenURLs) > 0 { // a variable that names a host has what was read there
+		inv := op.Bound.Complete(program.Cluster.Name, read.Installations).WithListenURLs(read.ListenURLs)
 		// With errors, the values differ anyway.
-		if full, ds := op.playbook.Bind(op.Bound.Complete(program.Cluster.Name, found), op.values, op.Identity); !ds.HasErrors() {
+		if full, ds := op.playbook.Bind(inv, op.values, op.Identity); !ds.HasErrors() {
 			program = full
 		}
 	}
