@@ -141,7 +141,7 @@ phase "enable" {
 
   task "etcd_auth" "on" { enabled = true }
 
-  # A user that was there before may have another password, which etcd could not compare until now.
+  # etcd could not compare the passwords until now.
   task "etcd_user" "passwords" {
     for_each = task.before.enabled ? [] : local.with_password
     name     = each.key

@@ -24,8 +24,8 @@ type World struct {
 
 	// Roles has the roles of etcd that tasks have declared, and whether each exists then.
 	Roles map[string]bool
-	// Authenticates says that a task has turned authentication on.
-	Authenticates bool
+	// Authenticates says that a task has turned authentication on, and EndsAuthentication that one has turned it off.
+	Authenticates, EndsAuthentication bool
 }
 
 // Cluster is the membership of one etcd cluster and the state of its members.
@@ -211,7 +211,7 @@ func (c *Cluster) Budget() Budget {
 
 // Clone returns a deep copy of w.
 func (w *World) Clone() *World {
-	c := &World{Cluster: w.Cluster, Hosts: map[string]*Host{}, Roles: maps.Clone(w.Roles), Authenticates: w.Authenticates}
+	c := &World{Cluster: w.Cluster, Hosts: map[string]*Host{}, Roles: maps.Clone(w.Roles), Authenticates: w.Authenticates, EndsAuthentication: w.EndsAuthentication}
 	c.Cluster.Members = slices.Clone(w.Cluster.Members)
 	c.Cluster.Alarms = slices.Clone(w.Cluster.Alarms)
 	c.Cluster.Inventory = maps.Clone(w.Cluster.Inventory)

@@ -47,7 +47,9 @@ func SwitchType() *engine.Type {
 		Check:   func(a authArgs) error { return a.CheckAPI() },
 		Observe: observeAuth, Report: func(_ authArgs, s authState) authResults { return s.Results },
 		Plan: plans.Saying("turn authentication on or off", planAuth), Precheck: precheckAuth, Apply: connect.Apply(access.For, applyAuth), Settle: settleAuth, Verify: connect.Verify(access.For, verifyAuth),
-		Advance: func(_, _ string, _ authArgs, r authResults, w *world.World) { w.Authenticates = r.Enabled },
+		Advance: func(_, _ string, _ authArgs, r authResults, w *world.World) {
+			w.Authenticates, w.EndsAuthentication = r.Enabled, !r.Enabled
+		},
 	})
 }
 

@@ -64,13 +64,18 @@ func defineDeclared[A declaration[S], S any](spec engine.Spec[A, S, declaredResu
 	}
 	spec.Report = func(A, S) declaredResults { return declaredResults{} } // it is never a read
 	spec.Observe, spec.Apply = connect.Observe(access.For, observeDeclared[A, S]), connect.Apply(access.For, applyDeclared[A, S])
-	spec.Settle = func(ctx context.Context, l engine.Look, a A, _ S) (engine.Settlement, declaredResults, error) {
-		s, err := spec.Observe(ctx, l, a)
-		return plans.Settlement(len(a.edits(s)) == 0, true), declaredResults{true}, err
+	if spec.Settle == nil {
+		spec.Settle = func(ctx context.Context, l engine.Look, a A, _ S) (engine.Settlement, declaredResults, error) {
+			s, err := spec.Observe(ctx, l, a)
+			return plans.Settlement(len(a.edits(s)) == 0, true), declaredResults{true}, err
+		}
 	}
 	spec.Verify = func(ctx context.Context, l engine.Look, a A, _ declaredResults) error {
 		return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 			s, err := spec.Observe(ctx, l, a)
+			if state, ok := any(&s).(interface{ trustSent() }); ok {
+				state.trustSent()
+			}
 			if edits := a.edits(s); err == nil && len(edits) > 0 {
 				kind, name := a.subject()
 				err = access.StopPolling("%s %q is not as declared; still to do: %s", kind, name, describeEdits(edits))

@@ -11,9 +11,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/step/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
@@ -21,7 +24,7 @@ func UserType() *engine.Type {
 	return defineDeclared(engine.Spec[userArgs, userState, declaredResults]{
 		Name: "etcd_user",
 		Doc: "Declares an etcd user with its password and its roles. The task checks the password by authenticating with it. " +
-			"etcd does not allow that while authentication is off, so an existing user then keeps its password. " +
+			"etcd does not allow that while authentication is off, so an existing user is then created again, with the password and its roles. " +
 			"The user that etcdplay authenticates as cannot be deleted, lose the role root, or get a password that differs from the inventory's.",
 		Example: `variable "password" {
   type      = string
@@ -34,7 +37,7 @@ task "etcd_user" "patroni" {
   roles    = ["patroni"]
 }`,
 		Declares: []string{"name"}, Surveyed: true,
-		Check: checkUser, Plan: planUser, Guard: guardUser,
+		Check: checkUser, Plan: planUser, Guard: guardUser, Settle: settleUser,
 		Precheck: func(ctx context.Context, l engine.Look, a userArgs, w *world.World) error {
 			if err := a.checkLogin(ctx, l); err != nil {
 				return err
@@ -136,6 +139,16 @@ func (a userArgs) edits(s userState) (edits []edit) {
 	add := func(text string, send func(context.Context, *clientv3.Client) error) {
 		edits = append(edits, edit{text, send})
 	}
+	if s.Login == loginOff {
+		// A change of the password would not do: etcd reports success for a user that was created without one, and stores none.
+		add("change the password, which cannot be compared while authentication is off: delete", func(ctx context.Context, c *clientv3.Client) error {
+			return ignoreMissing(errorOf(c.UserDelete(ctx, a.Name)))
+		})
+		if a.Roles == nil {
+			a.Roles = s.Roles
+		}
+		s = userState{}
+	}
 	switch {
 	case a.isAbsent() && s.Exists:
 		add("delete", func(ctx context.Context, c *clientv3.Client) error {
@@ -173,15 +186,20 @@ func planUser(p engine.Planning, a userArgs, s userState) (engine.Planned, decla
 		exists, declared := p.World.Roles[role]
 		return declared && !exists
 	})
+	comparedLater := p.World.Authenticates && a.Password != nil
+	isUncompared := s.Login == loginOff || !p.Observed
+	switch {
+	case comparedLater && s.Login == loginOff:
+		s.Login = ""
+	case p.World.EndsAuthentication && s.Login != "":
+		s.Login = loginOff
+	}
 	planned, r := planDeclared(p, a, s)
-	switch comparedLater := p.World.Authenticates && a.Password != nil; {
-	case comparedLater && a.Roles == nil && (s.Login == loginOff || !p.Observed), comparedLater && s.Login == loginOff && !planned.Needed:
+	if comparedLater && isUncompared && (a.Roles == nil || !planned.Needed) {
 		planned = engine.Planned{
 			Needed: true, Summary: "user " + a.Name + ": set the password, unless etcd already accepts it",
 			Action: engine.Action{Do: "set etcd's user", Whom: a.Name}, Unknown: []string{"changed"},
 		}
-	case s.Login == loginOff && !comparedLater:
-		planned.Summary += "; its password cannot be compared while authentication is off, and is left unchanged"
 	}
 	return planned, r
 }
@@ -196,10 +214,11 @@ func guardUser(_ string, a userArgs, s userState, w *world.World) (v world.Verdi
 			refuse("role-exists", fmt.Sprintf("user %s would get the role %s, which does not exist", a.Name, role), "declare the role with a task of type etcd_role before this one")
 		}
 	}
-	if s.Login == loginNever {
+	if s.Login == loginNever && !w.EndsAuthentication {
 		refuse("has-password", fmt.Sprintf("user %s was created without a password, and etcd cannot give it one", a.Name), `delete the user first, with state = "absent"`)
 	}
-	if a.Password != nil && (!s.Exists || s.Login == loginRefused) && mixesPasswordFormats(w.Cluster) {
+	setsPassword := a.Password != nil && (!s.Exists || s.Login == loginRefused || s.Login == loginOff)
+	if setsPassword && mixesPasswordFormats(w.Cluster) {
 		v.Checks = append(v.Checks, sameRelease)
 	}
 	return v
@@ -213,6 +232,27 @@ var sameRelease = world.Check{
 func mixesPasswordFormats(c world.Cluster) bool {
 	isNewer := func(m world.Member) bool { return m.Version != "" && world.Release(m.Version) != "3.4.0" }
 	return c.LowestRelease() == "3.4.0" && slices.ContainsFunc(c.Members, isNewer)
+}
+
+// trustSent is for the check after the requests: a password that etcd has just stored cannot be compared either.
+func (s *userState) trustSent() {
+	if s.Login == loginOff {
+		s.Login = ""
+	}
+}
+
+// settleUser has the task repeated if the password cannot be compared. That would not bring back the roles of a user
+// that was being created again, unless the task lists them.
+func settleUser(ctx context.Context, l engine.Look, a userArgs, before userState) (engine.Settlement, declaredResults, error) {
+	now, err := connect.Observe(access.For, observeDeclared[userArgs, userState])(ctx, l, a)
+	if err != nil {
+		return "", declaredResults{}, err
+	}
+	if lost := lists.Without(before.Roles, now.Roles...); before.Login == loginOff && a.Roles == nil && len(lost) > 0 {
+		return "", declaredResults{}, fmt.Errorf("user %s was being created again, and has not got these roles back: %s. Create the user with etcdctl if it is missing, grant it the roles, and resume",
+			a.Name, prose.List(lost))
+	}
+	return plans.Settlement(len(a.edits(now)) == 0, true), declaredResults{true}, nil
 }
 
 func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {

@@ -50,5 +50,8 @@ func TestNoPasswordDuringUpgrade(t *testing.T) {
 		if v := guardUser("", userArgs{Name: "app", Password: new("first")}, userState{}, w); v.OK() != ok {
 			t.Errorf("3.4 beside %s: got %v", other, v.Err())
 		}
+		if v := guardUser("", userArgs{Name: "app", Password: new("first")}, userState{Exists: true, Login: loginOff}, w); v.OK() != ok {
+			t.Errorf("3.4 beside %s, without authentication: got %v", other, v.Err())
+		}
 	}
 }
