@@ -97,7 +97,7 @@ func (s State) Known() bool { return s.known }
 func (s State) MarshalJSON() ([]byte, error) { return json.Marshal(s.value) }
 
 // taskImpl is a Spec behind cty values. Arguments are objects of the type's
-// argument type, without marks, and wholly known except for plan and advance.
+// argument type, wholly known except for plan and advance. Only plan, precheck and apply get them with marks.
 type taskImpl interface {
 	effect(args cty.Value) Effect
 	deed(args cty.Value) Deed
@@ -319,18 +319,24 @@ func (d defined[A, S, R]) planBySpec(p Planning, args cty.Value, s State) (Plann
 		var r R
 		return Planned{Needed: true, Unknown: all}, d.out(r, all)
 	}
-	p.Unknown, p.Observed, p.Sensitive = unknown, s.known, map[string]bool{}
+	p.Unknown, p.Observed, p.Sensitive = unknown, s.known, d.findSensitiveArgs(args)
+	planned, r := d.spec.Plan(p, a, d.st(s))
+	return planned, d.markSensitive(args, d.out(r, planned.Unknown))
+}
+
+// findSensitiveArgs says of each argument whether its value has a mark.
+func (d defined[A, S, R]) findSensitiveArgs(args cty.Value) map[string]bool {
 	var marks []cty.PathValueMarks
 	if args != cty.NilVal && args.ContainsMarked() {
 		_, marks = args.UnmarkDeepWithPaths()
 	}
+	sensitive := map[string]bool{}
 	for _, arg := range d.args {
-		p.Sensitive[arg.Name] = slices.ContainsFunc(marks, func(m cty.PathValueMarks) bool {
+		sensitive[arg.Name] = slices.ContainsFunc(marks, func(m cty.PathValueMarks) bool {
 			return len(m.Path) == 0 || m.Path.HasPrefix(cty.GetAttrPath(arg.Name))
 		})
 	}
-	planned, r := d.spec.Plan(p, a, d.st(s))
-	return planned, d.markSensitive(args, d.out(r, planned.Unknown))
+	return sensitive
 }
 
 func (d defined[A, S, R]) prepares() bool { return d.spec.Prepare != nil }
@@ -347,6 +353,7 @@ func (d defined[A, S, R]) precheck(ctx context.Context, l Look, args cty.Value, 
 		return nil
 	}
 	a, _ := d.in(args)
+	l.Sensitive = d.findSensitiveArgs(args)
 	return d.spec.Precheck(ctx, l, a, w)
 }
 
@@ -363,6 +370,7 @@ func (d defined[A, S, R]) guard(host string, args cty.Value, s State, w *world.W
 
 func (d defined[A, S, R]) apply(ctx context.Context, h Hands, args cty.Value, s State) (cty.Value, error) {
 	a, _ := d.in(args)
+	h.Sensitive = d.findSensitiveArgs(args)
 	r, err := d.spec.Apply(ctx, h, a, d.st(s))
 	if err != nil {
 		return cty.NilVal, err

@@ -296,6 +296,8 @@ type Look struct {
 	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
 	// begun its own change, that is the last one. It is nil outside a run.
 	Earlier func() ([]Step, error)
+	// Sensitive holds, in Precheck and Apply, the names of the arguments that have a sensitive value.
+	Sensitive map[string]bool
 	// RollsBack says, in a run, that the task belongs to a rescue, an always block or a way back, or to a playbook that
 	// one of them calls.
 	RollsBack bool

@@ -31,7 +31,7 @@ func (x *taskRun) applyNotingEdits(ctx context.Context, h engine.Hands, state en
 	if _, err := x.beginEdits(diffs...); err != nil {
 		return cty.NilVal, engine.Tag(err, engine.ErrDefinite)
 	}
-	return x.t.Type.Apply(ctx, h, x.plain, state) // the line that ends the task says whether the edits were made
+	return x.t.Type.Apply(ctx, h, x.args, state) // the line that ends the task says whether the edits were made
 }
 
 // beginEdits records the edits of those files that are managed, and reports whether there are any.

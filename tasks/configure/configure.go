@@ -123,6 +123,7 @@ func check(a args) error {
 func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 	planned, r := planEdits(p, a, s)
 	planned.Unused = explainUnusedDropin(p, a, s)
+	planned.Warnings = append(planned.Warnings, warnOfReadableSecrets(p, s)...)
 	return planned, r
 }
 

@@ -56,6 +56,8 @@ type edit struct {
 
 	before, after string
 	unit          bool
+	kind          etcdunit.FileKind
+	hasOwnMode    bool // the host or the model has the file
 }
 
 func (s state) needed() bool { return len(s.Edits) > 0 || s.Reload || s.Enable }
@@ -274,10 +276,12 @@ func (s *state) compare(ctx context.Context, c *etcdunit.Configuration, attrs ma
 			continue
 		}
 		e := edit{Path: f.Path, After: secret.Sum(conn.HashText(f.After)), before: f.Before, after: f.After, Attr: conn.Attr{Mode: 0o644}}
+		attr, isCopied := attrs[f.Path]
+		e.kind, e.hasOwnMode = f.Kind, f.Exists || isCopied
 		if f.Exists {
 			e.Before = secret.Sum(conn.HashText(f.Before))
 			e.Attr = conn.Attr{Mode: f.Info.Mode.Perm(), Owner: f.Info.Owner, Group: f.Info.Group}
-		} else if attr, ok := attrs[f.Path]; ok {
+		} else if isCopied {
 			e.Attr = attr
 		}
 		s.staged = s.staged || f.Kind == etcdunit.Manifest
@@ -324,7 +328,7 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 	}
 	runner := etcdunit.RunnerOf(a.unit(h.Cluster))
 	for _, e := range s.Edits {
-		if err := runner.Write(ctx, h.Host, e.Path, e.after, e.Attr); err != nil {
+		if err := runner.Write(ctx, h.Host, e.Path, e.after, e.chooseAttr(h.Look)); err != nil {
 			return results{}, err
 		}
 	}

@@ -25,6 +25,7 @@ type startFile struct {
 	named    *startfile.Change // the settings name it
 	settings *etcdunit.File    // it has the settings of a member that runs
 	problems []string
+	reader   string // etcd's user, if the file is opened with the rights of that user
 }
 
 // observeStartFile calls read only for a file of etcd.
@@ -47,10 +48,29 @@ func observeStartFile(ctx context.Context, l engine.Look, file string, read func
 	} else if err == nil && runs {
 		err = s.judgeSettings(ctx, l, c, file, read)
 	}
+	if s.named != nil || isOpenedByService(ctx, c, u, file) {
+		s.reader = l.Cluster.User
+	}
 	if errors.Is(err, engine.ErrImagined) { // the run judges it
 		return startFile{}, nil
 	}
 	return s, err
+}
+
+// isOpenedByService reports whether etcd reads its settings from the file, or a start script that runs as etcd's user.
+// systemd reads its own files as root.
+func isOpenedByService(ctx context.Context, c *etcdunit.Configuration, u conn.Unit, file string) bool {
+	start := c.Start()
+	if config := start.Value("config-file"); config != "" && start.HostPath(config) == file {
+		return true
+	}
+	if start.UserSetting() == "" || slices.Contains(u.EnvironmentFiles, file) {
+		return false
+	}
+	files, _ := c.Files(ctx) // the file then belongs to the user of the connection
+	return slices.ContainsFunc(files, func(f etcdunit.File) bool {
+		return f.Path == file && (f.Kind == etcdunit.OtherFile || f.Kind == etcdunit.EnvironmentFile)
+	})
 }
 
 // judgeSettings is for a file with settings. What is wrong already does not count.

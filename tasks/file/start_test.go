@@ -2,6 +2,7 @@ package file
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -12,7 +13,9 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -148,6 +151,22 @@ func TestHalvesChangeTogether(t *testing.T) {
 		must(0, s.upload("cert", certOf(s.own)))
 		if err := s.upload("key", signing.EncodeKey(s.ca.Key)); !strings.Contains(fmt.Sprint(err), "does not match") {
 			t.Errorf("halves of two pairs: got %v", err)
+		}
+	}
+}
+
+// TestNewSecretBelongsToEtcd holds that etcd can read a key that gets mode 0600 by default.
+func TestNewSecretBelongsToEtcd(t *testing.T) {
+	s := newSecured(t)
+	uid := cmp.Or(os.Geteuid(), 65534) // only root can give a file away
+	s.Cluster.User, s.Sensitive = strconv.Itoa(uid), map[string]bool{"content": true}
+	must(0, os.Remove(s.dir+"/jwt"))
+	for name, owner := range map[string]int{"jwt": uid, "other": os.Geteuid()} {
+		a := writeArgs{Path: s.dir + "/" + name, Content: new(string(signing.EncodeKey(s.own.Key)))}
+		must(applyWrite(s.Context(), s.Hands, a, must(observeWrite(s.Context(), s.Look, a))))
+		info := must(os.Stat(a.Path))
+		if got := int(info.Sys().(*syscall.Stat_t).Uid); info.Mode() != 0o600 || got != owner {
+			t.Errorf("%s has mode %v and owner %d, want 0600 and %d", name, info.Mode(), got, owner)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func Write() *engine.Type {
 			"the service must read it. Use systemd_dropin for drop-ins of units. A file that etcd reads at startup is validated first, and the old file is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 0.05},
-		Observe: observeWrite, Plan: plans.Saying("write a file", planWrite), Guard: guardWrite, Apply: applyWrite,
+		Observe: observeWrite, Plan: plans.Saying("write a file", planWrite), Precheck: precheckWrite, Guard: guardWrite, Apply: applyWrite,
 		Settle: settleWrite, Verify: verifyWrite, Advance: advanceWrite,
 		Footprint: atPath[writeArgs, writeState](func(a writeArgs) string { return a.Path }),
 	})
@@ -40,8 +40,8 @@ func Write() *engine.Type {
 type writeArgs struct {
 	Path    string  `play:"path,required,abspath,nosecret" doc:"The file."`
 	Content *string `play:"content,required,nullable" doc:"Its content. With null, the file is left as it is: for playbooks in which a site may set the content."` // nil also if not known yet
-	Mode    *string `play:"mode,mode" doc:"Its permission bits." default:"0644 for a new file, else unchanged"`
-	Owner   *string `play:"owner,nosecret" doc:"Its owner: a name, or a decimal uid." default:"unchanged"`
+	Mode    *string `play:"mode,mode" doc:"Its permission bits." default:"0644 for a new file, or 0600 if its content is sensitive; else unchanged"`
+	Owner   *string `play:"owner,nosecret" doc:"Its owner: a name, or a decimal uid." default:"unchanged; etcd's user for a new file that etcd reads and that gets mode 0600 by default"`
 	Group   *string `play:"group,nosecret" doc:"Its group: a name, or a decimal gid." default:"unchanged"`
 }
 
@@ -129,6 +129,10 @@ func planWrite(p engine.Planning, a writeArgs, st writeState) (engine.Planned, w
 	if a.Content == nil || secret.InFile(*a.Content) { // what a file has that is left as it is, nobody has said
 		planned.Secrets = []string{r.SHA256}
 	}
+	isNew := planned.Needed && p.Observed && !st.Exists
+	if isNew && a.Mode == nil && p.Sensitive["content"] {
+		planned.Details = append(planned.Details, engine.Detail{Name: "mode", Value: "0600, because the content is sensitive"})
+	}
 	return st.start.describe(a.Path, planned), r
 }
 
@@ -175,6 +179,20 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 	return planned, r
 }
 
+// precheckWrite warns of a secret in a file that keeps its mode. Unlike planWrite, it also sees the file if only the run
+// knows the content.
+func precheckWrite(ctx context.Context, l engine.Look, a writeArgs, _ *world.World) error {
+	if !l.Sensitive["content"] || a.Mode != nil || a.Path == "" || l.Host == nil {
+		return nil
+	}
+	st, _ := statPath(ctx, l.Host, a.Path) // observeWrite reports an error
+	if st.Exists && !st.Imagined() && st.Mode&0o004 != 0 {
+		l.Warn("Sensitive content in a file that everybody can read",
+			fmt.Sprintf(`%s on %s keeps its mode %04o. Set mode = "0600" in the task, and an owner if a service has to read the file.`, a.Path, l.Host.Name(), st.Mode.Perm()))
+	}
+	return nil
+}
+
 func guardWrite(host string, a writeArgs, st writeState, w *world.World) (v world.Verdict) {
 	if st.Exists && !st.Mode.IsRegular() {
 		v.Checks = append(v.Checks, plans.Check("is-file", false, "use another path, or move the existing file aside", "%q is %s, not a file", a.Path, st.Kind()))
@@ -208,11 +226,14 @@ func applyWrite(ctx context.Context, h engine.Hands, a writeArgs, st writeState)
 		return a.results(false), nil
 	}
 	attr := conn.Attr{Mode: parseMode(a.Mode), Owner: plans.ValueOr(a.Owner, ""), Group: plans.ValueOr(a.Group, "")}
-	if a.Mode == nil {
+	switch {
+	case a.Mode != nil:
+	case st.Exists:
+		attr.Mode = st.Mode & permissions
+	case h.Sensitive["content"]:
+		attr.Mode, attr.Owner = 0o600, cmp.Or(attr.Owner, st.start.reader)
+	default:
 		attr.Mode = 0o644
-		if st.Exists {
-			attr.Mode = st.Mode & permissions
-		}
 	}
 	if st.Exists {
 		attr.Owner, attr.Group = cmp.Or(attr.Owner, st.Owner), cmp.Or(attr.Group, st.Group)

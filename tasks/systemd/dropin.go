@@ -228,6 +228,13 @@ func planDropin(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned,
 			planned.Also = "remove the drop-in " + a.Name + " of " + a.Unit
 		}
 	}
+	if p.Sensitive["content"] {
+		planned.Warnings = append(planned.Warnings, engine.Diagnostic{
+			Summary: "Sensitive content in a drop-in",
+			Detail: "systemd shows the settings of a unit to every user of the host, whatever the file's mode. " +
+				"Write the secret with a task of type file, and name that file in EnvironmentFile= or LoadCredential=.",
+		})
+	}
 	isSumOfOldSecret := secret.InFile(s.Before) && r.SHA256 == string(s.SHA256)
 	if secret.InFile(a.content()) || isSumOfOldSecret {
 		planned.Secrets = []string{r.SHA256}

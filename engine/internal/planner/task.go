@@ -56,7 +56,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			results = w.readResults(t, e, args, state)
 		}
 		w.noteSize(results)
-		if err := w.precheck(ctx, t, e, s, args); err != nil {
+		if err := w.precheck(ctx, t, e, s); err != nil {
 			return cty.NilVal, err
 		}
 	} else if e.Needed && !evaluate.IsHook(e.Address) {
@@ -73,7 +73,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if err := w.planGuard(ctx, t, e, args, state); err != nil {
 			return cty.NilVal, err
 		}
-		if err := w.precheck(ctx, t, e, s, args); err != nil {
+		if err := w.precheck(ctx, t, e, s); err != nil {
 			return cty.NilVal, err
 		}
 		if err := w.planFolders(ctx, t, e, s, args, state); err != nil {
@@ -330,7 +330,7 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 // precheck asks the live cluster for what the task will need, so that a run does not find it missing
 // after its first changes. That holds for a task that only perhaps runs, too. A rescue is left out: the
 // tasks that it undoes were checked.
-func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value) error {
+func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) error {
 	if !t.Type.Prechecks() || e.Place != engine.InPhase || w.isAbort() || evaluate.IsHook(e.Address) {
 		return nil
 	}
@@ -344,7 +344,7 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 	look.Resumes = w.resumed != nil
 	look.Warn = func(summary, detail string) { w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}}) }
 	defer w.reportIfSlow(*e, &look)()
-	err := t.Type.Precheck(ctx, look, args, w.world)
+	err := t.Type.Precheck(ctx, look, e.Args, w.world)
 	var refusal *world.Refusal
 	switch {
 	case err == nil:
