@@ -141,7 +141,11 @@ func replaceNames(urls []string, addresses ...string) (replaced []string) {
 			continue
 		}
 		for _, address := range addresses {
-			replaced = lists.AppendNew(replaced, u.Scheme+"://"+net.JoinHostPort(address, u.Port()))
+			at := func(host string) string { return u.Scheme + "://" + net.JoinHostPort(host, u.Port()) }
+			isTaken := address == "127.0.0.1" && slices.Contains(urls, at("localhost")) // etcd would not start
+			if !isTaken {
+				replaced = lists.AppendNew(replaced, at(address))
+			}
 		}
 	}
 	return replaced

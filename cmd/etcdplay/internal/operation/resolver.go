@@ -89,7 +89,8 @@ func parsePrefixes(text string) (all []netip.Prefix) {
 	return all
 }
 
-// resolve returns at most one address of IPv4 and one of IPv6.
+// resolve returns at most one address of IPv4 and one of IPv6 that other machines can reach. If the host takes the name for
+// loopback, that address follows: programs there connect to it, and so does etcdplay through the host's sshd.
 func (r *resolver) resolve(ctx context.Context, name string) ([]netip.Addr, error) {
 	found, err := r.here(ctx, name)
 	switch {
@@ -106,9 +107,14 @@ func (r *resolver) resolve(ctx context.Context, name string) ([]netip.Addr, erro
 	// A host often has a view of its own name that nobody shares: 127.0.1.1 on Debian, or all its addresses.
 	for _, lookUp := range r.elsewhere {
 		seen, _ := lookUp(ctx, name) // the error below has what the host itself says
-		if chosen := r.choose(seen); chosen != nil {
-			return chosen, nil
+		chosen := r.choose(seen)
+		if chosen == nil {
+			continue
 		}
+		if loopback := lists.Filter(found, netip.Addr.IsLoopback); len(loopback) > 0 {
+			chosen = append(chosen, slices.MinFunc(loopback, netip.Addr.Compare)) // one of IPv4, if there is one
+		}
+		return chosen, nil
 	}
 	why := "which the host does not have, as behind NAT"
 	switch {

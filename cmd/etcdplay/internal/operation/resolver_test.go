@@ -20,7 +20,7 @@ func TestResolve(t *testing.T) {
 	for name, c := range map[string]struct{ here, elsewhere, others, want string }{
 		"one address":               {"10.0.0.2 STREAM n2", "", "10.0.0.1", "[10.0.0.2]"},
 		"unknown":                   {"", "10.0.0.2", "10.0.0.1", "n2 cannot resolve n2.test. The host has 10.0.0.2, 192.0.2.2 and fd00::2"},
-		"Debian's own name":         {"127.0.1.1", "10.0.0.2", "10.0.0.1", "[10.0.0.2]"},
+		"Debian's own name":         {"::1 127.0.1.1", "10.0.0.2", "10.0.0.1", "[10.0.0.2 127.0.1.1]"},
 		"loopback everywhere":       {"127.0.1.1", "127.0.1.1", "", "which other machines cannot reach"},
 		"NAT":                       {"203.0.113.2", "203.0.113.2", "10.0.0.1", "which the host does not have"},
 		"the network of the others": {"192.0.2.2 10.0.0.2 fd00::2", "", "10.0.0.1", "[10.0.0.2]"},
@@ -36,6 +36,13 @@ func TestResolve(t *testing.T) {
 		if got := fmt.Sprint(r.resolve(t.Context(), "n2.test")); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestReplaceNames(t *testing.T) {
+	got := fmt.Sprint(replaceNames([]string{"http://n2.test:2379", "http://localhost:2379", "http://n2.test:4001"}, "fd00::2", "127.0.0.1"))
+	if want := "[http://[fd00::2]:2379 http://localhost:2379 http://[fd00::2]:4001 http://127.0.0.1:4001]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
