@@ -241,18 +241,23 @@ func (s *userState) trustSent() {
 	}
 }
 
-// settleUser has the task repeated if the password cannot be compared. That would not bring back the roles of a user
-// that was being created again, unless the task lists them.
 func settleUser(ctx context.Context, l engine.Look, a userArgs, before userState) (engine.Settlement, declaredResults, error) {
 	now, err := connect.Observe(access.For, observeDeclared[userArgs, userState])(ctx, l, a)
 	if err != nil {
 		return "", declaredResults{}, err
 	}
+	found, err := a.settle(before, now)
+	return found, declaredResults{true}, err
+}
+
+// settle has the task repeated if the password cannot be compared. That would not bring back the roles of a user
+// that was being created again, unless the task lists them.
+func (a userArgs) settle(before, now userState) (engine.Settlement, error) {
 	if lost := lists.Without(before.Roles, now.Roles...); before.Login == loginOff && a.Roles == nil && len(lost) > 0 {
-		return "", declaredResults{}, fmt.Errorf("user %s was being created again, and has not got these roles back: %s. Create the user with etcdctl if it is missing, grant it the roles, and resume",
+		return "", fmt.Errorf("user %s was being created again, and has not got these roles back: %s. Create the user with etcdctl if it is missing, grant it the roles, and resume",
 			a.Name, prose.List(lost))
 	}
-	return plans.Settlement(len(a.edits(now)) == 0, true), declaredResults{true}, nil
+	return plans.Settlement(len(a.edits(now)) == 0, true), nil
 }
 
 func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {

@@ -55,3 +55,23 @@ func TestNoPasswordDuringUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// TestInterruptedWithoutAuthentication holds that a resume neither trusts a password that it cannot compare, nor drops roles.
+func TestInterruptedWithoutAuthentication(t *testing.T) {
+	before := userState{Exists: true, Login: loginOff, Roles: []string{"app"}}
+	for name, c := range map[string]struct {
+		roles []string
+		now   userState
+		want  engine.Settlement // "" for an error
+	}{
+		"unchanged, or complete":    {nil, before, engine.Partial},
+		"deleted":                   {nil, userState{}, ""},
+		"without its roles":         {nil, userState{Exists: true, Login: loginOff}, ""},
+		"deleted, with known roles": {[]string{"app"}, userState{}, engine.Partial},
+	} {
+		got, err := userArgs{Name: "app", Password: new("new"), Roles: c.roles}.settle(before, c.now)
+		if got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}
