@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
 )
@@ -66,26 +67,54 @@ func listMemberDirs(ctx context.Context, r conn.Reader, c engine.Cluster) (dirs 
 	return lists.Map(lists.Filter(named, path.IsAbs), path.Clean), nil
 }
 
-// findLock looks for a lock on a database or a log in dir, which every etcd holds while it runs. It compares
-// inodes only, since some file systems give stat another device than the kernel's list has.
+// lockedScript prints those of its arguments that a process has locked. /proc/locks has the number of an inode, but some
+// file systems give it another device than stat does. So a process must also have the file open. That need not be the
+// one in /proc/locks, which names none for a WAL. A holder whose files cannot be seen counts.
+const lockedScript = `[ -e /proc/locks ] || exit 0
+for name do
+	file=$SANDBOX_ROOT$name
+	[ -f "$file" ] || continue
+	inode=$(stat -Lc %i "$file") && holders=$(awk -v inode=":$inode$" '$6 ~ inode { print $5 }' /proc/locks) || exit
+	[ -n "$holders" ] || continue
+	for holder in $holders; do
+		[ ! -d "/proc/$holder" ] || [ -r "/proc/$holder/fd" ] || echo "$name"
+	done
+	for fd in /proc/[0-9]*/fd/*; do
+		[ ! "$fd" -ef "$file" ] || echo "$name"
+	done
+done`
+
+// findLock looks for the lock on a database in dir, which every etcd holds while it runs. A WAL directory has no
+// database, but etcd locks its newest files too.
 func findLock(ctx context.Context, r conn.Reader, dir string) (why string, err error) {
-	locks, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", "cat /proc/locks"}})
-	if err != nil {
-		return "", err
-	}
 	if info, err := r.Stat(ctx, dir); err != nil || !info.Mode.IsDir() {
 		return "", nil // it has no files
 	}
-	for _, below := range []string{"", "snap", "member/snap"} {
-		files, err := r.ReadDir(ctx, path.Join(dir, below))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", err
-		}
-		for _, f := range files {
-			if f.Mode.IsRegular() && strings.Contains(string(locks.Stdout), fmt.Sprintf(":%d ", f.Inode)) {
-				return "a running process has locked " + f.Path, nil
-			}
+	entries, err := r.ReadDir(ctx, dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	argv := []string{"/bin/sh", "-c", lockedScript, "sh", dir + "/db", dir + "/snap/db", dir + "/member/snap/db"}
+	for _, e := range entries {
+		if path.Ext(e.Path) == ".wal" {
+			argv = append(argv, e.Path)
 		}
 	}
-	return "", nil
+	locked, err := queryLines(ctx, r, argv)
+	if err != nil || len(locked) == 0 {
+		return "", err
+	}
+	return "a running process has locked " + locked[0], nil
+}
+
+// queryLines returns the lines that a script prints.
+func queryLines(ctx context.Context, r conn.Reader, argv []string) ([]string, error) {
+	res, err := r.Query(ctx, conn.Command{Argv: argv})
+	if err != nil {
+		return nil, err
+	}
+	if res.ExitCode != 0 {
+		return nil, fmt.Errorf("cannot tell which files are in use: %s", prose.OneLine(string(res.Stderr)))
+	}
+	return strings.FieldsFunc(string(res.Stdout), func(r rune) bool { return r == '\n' }), nil
 }

@@ -3,6 +3,7 @@ package file_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"syscall"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/local"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/file"
 )
 
@@ -26,6 +29,11 @@ func TestRemoveRefusesDataInUse(t *testing.T) {
 		"by a link to member": {func(_ *testing.T, data, old string) error {
 			return errors.Join(os.Mkdir(data, 0o700), os.Symlink(old+"/member", data+"/member"))
 		}, "not-in-use"},
+		"a lock on a file that etcd never locks": {func(t *testing.T, _, old string) error {
+			snap, err := os.Create(old + "/member/snap/1.snap")
+			t.Cleanup(func() { snap.Close() })
+			return errors.Join(err, syscall.Flock(int(snap.Fd()), syscall.LOCK_EX))
+		}, ""},
 		"by another etcd": {func(t *testing.T, _, old string) error {
 			if _, err := os.Stat("/proc/locks"); err != nil {
 				t.Skip("needs Linux")
@@ -46,6 +54,36 @@ func TestRemoveRefusesDataInUse(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// collidingHost has a lock in /proc/locks with the inode number of a database. It is this process's, on another device.
+type collidingHost struct {
+	conn.Reader
+	locks string // the file that stands for /proc/locks
+}
+
+func (h collidingHost) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
+	c.Argv = lists.Map(c.Argv, func(word string) string { return strings.ReplaceAll(word, "/proc/locks", h.locks) })
+	return h.Reader.Query(ctx, c)
+}
+
+func TestForeignLockIsNoUse(t *testing.T) {
+	host, err := local.Dial("a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	old := dir + "/etcd.before-20261122T222806Z-cb78"
+	write(t, old+"/member/snap/db", "data", 0o600)
+	db, err := host.Stat(t.Context(), old+"/member/snap/db")
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, dir+"/locks", fmt.Sprintf("1: FLOCK  ADVISORY  WRITE %d 00:99:%d 0 EOF\n", os.Getpid(), db.Inode), 0o600)
+	why, err := file.FindUse(t.Context(), collidingHost{host, dir + "/locks"}, engine.Cluster{DataDir: dir + "/etcd"}, old)
+	if why != "" || err != nil {
+		t.Errorf("got %q, %v; want no use", why, err)
 	}
 }
 
