@@ -72,6 +72,8 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		bad("Await belongs to a read with the argument wait_for")
 	case s.mayStopMember() && (s.Effect == Read || s.Where != OnHost):
 		bad("a type that runs a unit or reboots a host is a change on a host")
+	case s.Staged != nil && (s.Effect == Read || s.Where == Controller):
+		bad("Staged belongs to a change on a host")
 	case s.Effect != Read && s.Apply == nil:
 		bad("Apply is missing")
 	}
@@ -121,6 +123,8 @@ type taskImpl interface {
 	prechecks() bool
 	precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error
 	footprint(ctx context.Context, l Look, args cty.Value, s State) Footprint
+	stages() bool
+	staged(ctx context.Context, l Look, args cty.Value, s State) ([]StagedCopy, error)
 	guard(host string, args cty.Value, s State, w *world.World) world.Verdict
 	apply(ctx context.Context, h Hands, args cty.Value, s State) (cty.Value, error)
 	settle(ctx context.Context, l Look, args cty.Value, s State) (Settlement, cty.Value, error)

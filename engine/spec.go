@@ -166,6 +166,12 @@ type Spec[A, S, R any] struct {
 	// that changes nothing where that state is present. Nil for any other type.
 	Gone func(ctx context.Context, l Look, a A) (string, error)
 
+	// Staged lists the copies of the cluster's data that a change may have left on its host, whether it has succeeded,
+	// failed or was killed. s is the state before the change; it may be zero. The engine permanently removes those that
+	// exist, in this order, when the run stops or is aborted. So Staged must leave out what a member uses or has ever used, and
+	// what cannot be made again. If it lists a path that is an argument, a resumed run may repeat the task, and those after it.
+	Staged func(ctx context.Context, l Look, a A, s S) ([]StagedCopy, error)
+
 	// Remains is for a change that cannot be made twice, such as a rename. When its phase begins again, Remains
 	// reports whether the change that was made from the state before is still in place now, and returns its results.
 	// The task is then not repeated. wasRescued says that a rescue has changed the host since. It may be nil.

@@ -174,7 +174,8 @@ type Type struct {
 	// An argument with the name prefix stands for all keys that begin with it.
 	Declares []string
 	// Aside is the results that are paths on the task's host to which it has moved old data; of an Independent
-	// type, snapshots with the size in the result size. The command purge removes those whose name has the run's ID.
+	// type, snapshots with the size in the result size. The command purge removes those whose name has the run's ID. If the task
+	// has not ended, it takes the field of its state with that name, or else the argument.
 	Aside   []string
 	Purpose Purpose
 	Remedy  string   // what to do about the result problems, if these do not say it

@@ -10,7 +10,7 @@ variable "old" {
 
   validation {
     condition = length(var.old) > 0 && alltrue([
-      for o in var.old : can(regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o))
+      for o in var.old : can(regex("^[^:]+:/(.*/)?([^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*|\\.etcdplay-[^/]+\\.tmp)$", o))
     ])
     error_message = "Each entry must be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them."
   }

@@ -17,6 +17,7 @@
 # or with quarantine after the phase "open".
 #
 # The old data is kept on each host as DATA_DIR.before-RUN, where RUN is the ID of this run. The source is kept too.
+# A run that stops before the phase "replace" removes all that it has staged on the hosts, and so does any abort.
 #
 # If the old cluster had a quorum, `etcdplay run undo-restore --var run=RUN` goes back to it, and asks before it gives up
 # later writes. The run goes back by itself if the new cluster does not form: see the rescue of the phase "replace".
@@ -100,7 +101,7 @@ include "restore-v3/method" {}
 
 headline {
   text     = "replace the cluster by a new one from ${etcd::describe_source(local.from, task.fetch, task.salvage.revision)}; all later writes are lost${local.raising}${local.remarks}"
-  way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}${task.before.quorum ? ". Later, undo-restore returns to it" : ""}"
+  way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}${local.from.is_new ? ". The new snapshot stays beside it" : ""}${task.before.quorum ? ". Later, undo-restore returns to it" : ""}"
 }
 
 locals {

@@ -19,7 +19,7 @@ import (
 // ErrCleanupSkipped says that Abort has closed the run without some of its rescue and always tasks.
 var ErrCleanupSkipped = fmt.Errorf("%w: cleanup was skipped", ErrUnknownEffect)
 
-// Abort runs the remaining rescue and always tasks of the open phase, then closes the
+// Abort runs the remaining rescue and always tasks of the open phase, removes the run's staged copies, then closes the
 // run for good. The diagnostics of its events say what is left to be done by hand.
 func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts ResumeOptions) Outcome {
 	m, release, o := reopenRun(ctx, p, env, r, opts, "abort")
@@ -34,6 +34,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		return m.finish(nil, err)
 	}
 	onlyCloses := m.start.Action == next.OnlyClose
+	discarded := m.discardAtAbort(ctx)
 	m.endNote(ctx, string(RunAborted))
 	now := m.env.now()
 	exposed := m.watch.Exposure.End(now)
@@ -52,7 +53,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		out.Voters = m.listMovedVoters(&c)
 	}
 	out.Outputs = m.findLiveIdentity(ctx)
-	d := m.remainingWork()
+	d := m.remainingWork(discarded)
 	if onlyCloses {
 		d = m.start.Warning()
 	}
@@ -111,15 +112,15 @@ func (r *runner) cleanUpForAbort(ctx context.Context) (hooksErr, err error) {
 	return hooksErr, nil
 }
 
-// remainingWork says what the run has changed and rescue has not undone.
-func (r *runner) remainingWork() engine.Diagnostic {
+// remainingWork says what the run has changed and rescue has not undone. The tasks in discarded have left nothing.
+func (r *runner) remainingWork(discarded []string) engine.Diagnostic {
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Code: CodeRemains, Summary: "Changes remain",
 		Detail: "The run is closed. Its changes stay in place. To continue from there, start a new run.",
 	}
 	undone := r.state.ListUndone()
 	skipped, _ := r.state.ListSkippedCleanup()
-	d.Notes = r.state.DescribeChanges(undone)
+	d.Notes = r.state.DescribeChanges(slices.Concat(undone, discarded))
 	for _, address := range slices.Sorted(maps.Keys(r.state.Open)) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}

@@ -152,6 +152,7 @@ type (
 	LeftHook         = history.LeftHook
 	LeftHooks        = history.LeftHooks
 	Record           = history.Record
+	HostChange       = history.HostChange
 	Process          = history.Process
 	BudgetAt         = history.BudgetAt
 	Answer           = history.Answer
@@ -228,6 +229,14 @@ func FindAllInterrupted(stateDir string) map[string]*Record {
 
 // OpenRun reads one run: by its ID, by a unique beginning or end of it, or with "" the last one.
 func OpenRun(stateDir, id string) (*Record, error) { return history.OpenRun(stateDir, id) }
+
+// ReadHostChanges reads a run as Runs does, and those of its changes whose lines in the run journal contain one of the texts.
+func ReadHostChanges(stateDir, id string, texts []string) (*Record, []HostChange, error) {
+	return history.ReadHostChanges(stateDir, id, texts)
+}
+
+// FindUser returns the ID of an unfinished run with a variable that names the run id; "" if there is none.
+func FindUser(stateDir, id string) string { return history.FindUser(stateDir, id) }
 
 // TaskTimes reads how long tasks took, from the newest runs on.
 func TaskTimes(stateDir string) []TaskTime { return history.TaskTimes(stateDir) }

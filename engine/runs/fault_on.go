@@ -27,7 +27,7 @@ import (
 // the middle of writing it, P3 when it is on disk and nothing sent, P4 when
 // Apply has returned and nothing is observed, P5 when the effect is proved and
 // done not written, P6 in the middle of writing done, P7 when done is on disk;
-// one before each step of a start probe; and three each around the beginning and the end of the run.
+// one before each step of a start probe, and before staged copies are removed; and three each around the beginning and the end of the run.
 var points struct {
 	mu sync.Mutex
 	n  int

@@ -60,6 +60,10 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	}
 	env.Identity = r.Identity
 	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.state, left.outside, closes)
+	if err == nil && closes {
+		left.env.Identity = r.Identity
+		left.noteStagedInPlan(ctx, plan)
+	}
 	if err == nil && env.Approved != nil && !closes {
 		left.scrub.AddPlan(plan)
 		err = planner.RefuseUnapprovedRest(env.Approved, plan, left.state, left.format)

@@ -92,7 +92,7 @@ func (r *runner) newFailure(err error) *Failure {
 	f.NotRetried = lists.Filter(f.Owing, func(task string) bool {
 		return r.state.HasLeftCall(task) || r.state.WayBack.State == history.WayBackDone
 	})
-	f.Earlier = r.state.ListEarlierChanges()
+	f.Earlier, f.Discarded = r.state.ListEarlierChanges(), r.state.ListDiscarded()
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
 		if te.task != nil {

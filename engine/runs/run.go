@@ -158,7 +158,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 	}
 	r := &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, state: history.NewState(), began: env.now(),
-		world: &world.World{Hosts: map[string]*world.Host{}},
+		world: &world.World{Hosts: map[string]*world.Host{}}, phaseOf: map[string]*runPhase{},
 	}
 	r.watch = r.newWatch()
 	return r

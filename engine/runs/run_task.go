@@ -73,6 +73,9 @@ func (p *runPhase) failTask(t *engine.Task, place engine.Place, err error) error
 
 // runOrRestore runs one round, or takes its results from the journal. The results, with their status, are never cty.NilVal.
 func (x *taskRun) runOrRestore(ctx context.Context) (cty.Value, error) {
+	x.mu.Lock()
+	x.phaseOf[x.address] = x.runPhase
+	x.mu.Unlock()
 	v, err := x.runCatching(ctx)
 	switch {
 	case err == nil:

@@ -80,6 +80,8 @@ type runner struct {
 	results  map[string]cty.Value // by address, as this process knows them: with secrets, and unknown where lost
 	outdated []string             // see noteOutdated
 
+	phaseOf map[string]*runPhase // by address, of the rounds that this process has come to
+
 	postponed []func(context.Context) // see engine.Hands.Afterwards
 
 	suspensions suspensions
@@ -183,6 +185,9 @@ func (r *runner) run(ctx context.Context) Outcome {
 	}
 	err := r.surveyAtStart(ctx)
 	if err == nil {
+		err = r.finishDiscard(ctx)
+	}
+	if err == nil {
 		end := r.watchQuorum(ctx)
 		if err = w.runPhases(ctx, s); err == nil {
 			r.awaitServers(ctx, r.listChangedHosts)
@@ -190,6 +195,9 @@ func (r *runner) run(ctx context.Context) Outcome {
 		err = cmp.Or(err, r.endHooks(ctx, err))
 		end()
 		r.runPostponed(ctx)
+		if err != nil {
+			err = cmp.Or(r.discardAtStop(ctx, err), err)
+		}
 	}
 	var outs []PlannedOutput
 	if err == nil {

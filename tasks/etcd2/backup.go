@@ -33,7 +33,7 @@ func backupType() *engine.Type {
 			}
 			return nil
 		},
-		Observe: observeBackup, Plan: plans.Saying("save a copy of the data", planBackup), Guard: guardBackup, Apply: applyBackup, Settle: settleBackup, Verify: verifyBackup,
+		Observe: observeBackup, Plan: plans.Saying("save a copy of the data", planBackup), Guard: guardBackup, Apply: applyBackup, Settle: settleBackup, Staged: listPartial, Verify: verifyBackup,
 		Advance: func(host, _ string, a backupArgs, _ backupResults, w *world.World) {
 			w.Host(host).MarkUnknown(a.BackupDir)
 		},
@@ -220,6 +220,14 @@ func settleBackup(ctx context.Context, l engine.Look, a backupArgs, _ backupStat
 		return engine.NotDone, backupResults{}, err
 	}
 	return engine.Partial, backupResults{}, nil
+}
+
+// listPartial returns the incomplete backup. Without the run's ID in its path, it may be that of another run by now.
+func listPartial(_ context.Context, l engine.Look, a backupArgs, _ backupState) ([]engine.StagedCopy, error) {
+	if !strings.Contains(a.BackupDir, l.RunID) {
+		return nil, nil
+	}
+	return []engine.StagedCopy{{Path: a.stagingDir()}}, nil
 }
 
 // verifyBackup compares the files with the marker.

@@ -71,7 +71,7 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeStat
 		s.Roots = append(s.Roots, l.Cluster.DataDir, l.Cluster.DataDir+".*")
 	}
 	s.Allowed = s.Allowed || slices.ContainsFunc(s.Roots, func(root string) bool { return isWithin(a.Path, root) })
-	if s.Allowed = s.Allowed || isLeftByRun(l, a.Path); !s.Allowed {
+	if s.Allowed = s.Allowed || isLeftByRun(l, a.Path) || isLeftByKill(ctx, l, a.Path); !s.Allowed {
 		return s, nil // the path is not even read
 	}
 	var err error
@@ -99,12 +99,8 @@ var runInName = lazyregexp.New(`[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}`)
 // isLeftByRun reports whether the journal of a finished run shows that it has made this path on the host, or
 // the snapshot that the path is a record of.
 func isLeftByRun(l engine.Look, p string) bool {
-	id := runInName.FindString(path.Base(p))
-	if id == "" || l.StateDir == "" {
-		return false
-	}
-	r, err := runs.OpenRun(l.StateDir, id)
-	if err != nil || r.Cluster != l.Cluster.Name || (r.State != runs.RunOK && r.State != runs.RunAborted) {
+	r := findFinishedRun(l, runInName.FindString(path.Base(p)))
+	if r == nil {
 		return false
 	}
 	for _, t := range r.History {
@@ -118,6 +114,34 @@ func isLeftByRun(l engine.Look, p string) bool {
 		}
 	}
 	return false
+}
+
+// isLeftByKill reports whether the path is one that the command purge finds without the result of a task: the
+// temporary file of a writer that has died, or what is named after the member's data and a finished run of this cluster.
+// What cannot be read is neither.
+func isLeftByKill(ctx context.Context, l engine.Look, p string) bool {
+	if isTemporary(p) {
+		abandoned, _ := listAbandoned(ctx, l.Host, path.Dir(p))
+		return slices.Contains(abandoned, engine.StagedCopy{Path: p})
+	}
+	ids := runInName.FindAllString(path.Base(p), -1)
+	if len(ids) == 0 || findFinishedRun(l, ids[len(ids)-1]) == nil {
+		return false
+	}
+	named, _ := ListNamedAfterData(ctx, l.Host, l.Cluster)
+	return slices.Contains(named[ids[len(ids)-1]], p)
+}
+
+// findFinishedRun returns nil unless this machine has the record of the run, which has ended on this cluster.
+func findFinishedRun(l engine.Look, id string) *runs.Record {
+	if id == "" || l.StateDir == "" {
+		return nil
+	}
+	r, err := runs.OpenRun(l.StateDir, id)
+	if err != nil || r.Cluster != l.Cluster.Name || (r.State != runs.RunOK && r.State != runs.RunAborted) {
+		return nil
+	}
+	return r
 }
 
 // scheduled matches the directories that the playbook schedule creates, the units of its recorder, and the metrics that its

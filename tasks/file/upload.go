@@ -33,11 +33,12 @@ func Upload() *engine.Type {
 		Name: "upload",
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
 			"The file is read once for all hosts that get it at the same time, and over SSH it is compressed if that is faster. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
-			"A file that etcd reads at startup is validated first, and the old file is kept.",
+			"A file that etcd reads at startup is validated first, and the old file is kept. " +
+			"A copy with the run's ID in its name is a staged copy if it is named after the data directory, or is an etcd database on the host of a member: abort removes it.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
 		Observe: observeUpload, Plan: plans.Saying("copy a file", planUpload), Guard: guardUpload, Apply: applyUpload,
-		Settle: settleUpload, Verify: verifyUpload, Advance: advanceUpload,
+		Settle: settleUpload, Verify: verifyUpload, Advance: advanceUpload, Staged: listStagedUpload,
 		Footprint: atPath[uploadArgs, uploadState](func(a uploadArgs) string { return a.Path }),
 	})
 }

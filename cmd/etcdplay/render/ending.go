@@ -212,7 +212,8 @@ func explainStatus(status runs.Status, cause string) string {
 // those of phases that were rescued. A resume may stop before it has come to all changes of earlier processes.
 func (r *Reporter) describeRest(f *runs.Failure) string {
 	const mostNamed = 4
-	names := lists.Map(r.changes, func(c change) string { return c.task })
+	remaining := lists.Filter(r.changes, func(c change) bool { return !slices.Contains(f.Discarded, c.address) })
+	names := lists.Map(remaining, func(c change) string { return c.task })
 	names = append(names, lists.Without(f.Earlier, r.reached...)...)
 	switch n := len(names); {
 	case n == 0:

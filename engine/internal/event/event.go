@@ -64,6 +64,7 @@ type Failure struct {
 	Earlier []string      // addresses of the tasks with which earlier processes have changed something, the oldest first
 
 	NotRetried []string // those of Owing that no resume or abort comes to
+	Discarded  []string // addresses of the finished tasks whose staged copies the run has removed; resume runs them again
 }
 
 // IsFailedCheck reports whether ev is the end of an assertion whose condition does not hold.

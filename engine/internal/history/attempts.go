@@ -109,6 +109,7 @@ func (f *State) ListChanges() (addresses []string) {
 // those in except.
 func (f *State) DescribeChanges(except []string) (notes []string) {
 	told := map[string]bool{}
+	maps.Copy(told, f.discarded)
 	for _, address := range slices.Concat(except, slices.Sorted(maps.Keys(f.Open))) {
 		told[address] = true
 	}

@@ -246,6 +246,8 @@ type GoneLine struct {
 	T     string    `json:"t"` // "gone"
 	Tasks []string  `json:"tasks"`
 	At    time.Time `json:"at"`
+	// Discards says that the run itself is about to remove the effects, which are staged copies. A DiscardedLine follows.
+	Discards bool `json:"discards,omitempty"`
 }
 
 // FoundLine is the cluster of a run that began without a quorum: its ID was known, but its

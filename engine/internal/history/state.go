@@ -30,6 +30,7 @@ type State struct {
 	Failed       map[string]failedPhase // by key, of phases that begin again
 	previous     map[string]failedPhase // by key, of phases that have begun again
 	gone         map[string]bool        // tasks that were done, and whose effect was lost
+	discarded    map[string]bool        // those of them whose staged copies the run has removed, until they are begun again
 	earlier      map[string]Attempt     // the last change of each task in the failed attempts of its phase
 	traces       map[string]trace
 	touchedLoops map[string][]string // the keys of each loop that may have changed something in a failed attempt of its phase
@@ -58,6 +59,7 @@ type State struct {
 	Live         Exposure      // of the process whose lines are being read
 	Died         time.Time     // when a process was killed while the cluster could not tolerate a failure; else zero
 	Last         time.Time
+	IsDiscarding bool // see GoneLine.Discards
 	phase        string
 
 	cleanups          []cleanup            // in the order of their last fates
@@ -80,7 +82,7 @@ func NewState() *State {
 		Contacts: map[string]Contact{}, gone: map[string]bool{}, Failed: map[string]failedPhase{}, failing: map[string]bool{},
 		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
 		previous: map[string]failedPhase{}, sent: map[string]sending{}, doneBy: map[string]int{},
-		readings: map[string][]reading{}, begunAt: map[string]int{}, subjects: map[string]subject{},
+		readings: map[string][]reading{}, begunAt: map[string]int{}, subjects: map[string]subject{}, discarded: map[string]bool{},
 	}
 }
 
@@ -163,6 +165,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "intent":
 		return DecodeLine(p, func(l IntentLine) {
 			delete(f.failing, l.Task)
+			delete(f.discarded, l.Task)
 			f.noteTrace(l)
 			f.noteChoice(l)
 			f.noteSubject(l)
@@ -214,6 +217,8 @@ func (f *State) AddLine(p json.RawMessage) error {
 		return DecodeLine(p, f.addReading)
 	case "gone":
 		return DecodeLine(p, f.markLost)
+	case "discarded":
+		f.IsDiscarding = false
 	case "cluster":
 		return DecodeLine(p, func(l ClusterLine) {
 			f.setFoundMembers(l.MembersLine)
@@ -266,6 +271,7 @@ func DecodeLine[L any](p json.RawMessage, f func(L)) error {
 // addDone makes a task count as done.
 func (f *State) addDone(l DoneLine) {
 	delete(f.Open, l.Task)
+	delete(f.discarded, l.Task)
 	if _, ok := f.Done[l.Task]; !ok {
 		f.Order = append(f.Order, l.Task)
 	}
@@ -344,6 +350,7 @@ func (f *State) IsLost(task string) bool {
 
 // markLost makes the tasks count as not run.
 func (f *State) markLost(l GoneLine) {
+	f.noteDiscard(l)
 	for _, address := range l.Tasks {
 		delete(f.Done, address)
 		f.gone[address] = true

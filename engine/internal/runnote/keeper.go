@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
@@ -106,7 +107,7 @@ func (k *Keeper) Leave(ctx context.Context, takesOver []string) {
 	if err == nil {
 		RememberTakeovers(k.run.StateDir, k.book.List())
 		for _, id := range takesOver {
-			k.run.Say("This run takes over run " + id + ", which can no longer be resumed.")
+			k.run.Say("This run takes over run " + id + ", which can no longer be resumed. If that run has left data on the hosts, remove it later with " + advice.Inline("purge", id) + ".")
 		}
 		return
 	}

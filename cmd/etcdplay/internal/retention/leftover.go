@@ -19,6 +19,7 @@ import (
 type Leftover struct {
 	Host, Path string
 	IsSnapshot bool
+	IsStaged   bool // no member has used it, so it is no way back
 	// Fate and Why are set by Look. Why is for the operator; "" if there is nothing to say.
 	Fate Fate
 	Why  string
@@ -26,6 +27,9 @@ type Leftover struct {
 
 	size int64 // of a snapshot, in bytes
 }
+
+// anySize is the size of a snapshot whose task was killed.
+const anySize = -1
 
 // Fate says what becomes of a Leftover.
 type Fate int
@@ -74,7 +78,7 @@ func Look(ctx context.Context, cluster []*Run, connect Connect) {
 			case l.Err != nil:
 				l.Fate, l.Why = Unknown, l.Err.Error()
 			}
-			if l.Fate != Spare {
+			if l.Fate != Spare || l.IsStaged {
 				continue
 			}
 			k := kind{r.Playbook, l.IsSnapshot}
@@ -120,7 +124,7 @@ func (l *Leftover) observe(ctx context.Context, host conn.Reader, ended time.Tim
 		return nil
 	case err != nil:
 		return err
-	case l.IsSnapshot && (!info.Mode.IsRegular() || info.Size != l.size):
+	case l.IsSnapshot && (!info.Mode.IsRegular() || (info.Size != l.size && l.size != anySize)):
 		l.Fate, l.Why = Kept, "it is not the file that the run has saved"
 		return nil
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -67,27 +66,50 @@ func ReadPurge(state string, types []*engine.Type, before time.Time) (*Purge, er
 	return p, nil
 }
 
-// ReadRun returns a run that has ended, and the runs of its cluster as far as Look needs them.
+// ReadRun returns a run that has ended, and the runs of its cluster as far as Look needs them: an unfinished run that
+// uses what it has left, and for a snapshot the later runs of its playbook.
 func ReadRun(state, id string, types []*engine.Type) (r *Run, cluster []*Run, err error) {
 	if r, err = readRun(state, id, types); err != nil {
 		return nil, nil, err
 	}
-	p, err := ReadPurge(state, types, time.Time{})
-	if err != nil {
-		return nil, nil, err
-	}
-	cluster = []*Run{r}
-	for _, all := range p.Clusters {
-		if i := slices.IndexFunc(all, func(other *Run) bool { return other.ID == id }); i >= 0 {
-			r, cluster = all[i], all
+	r.isOver = r.state == runs.RunOK || r.state == runs.RunAborted // its hooks need no old data
+	if slices.ContainsFunc(r.Left, func(l *Leftover) bool { return l.IsSnapshot }) {
+		if cluster, err = r.readSuccessors(state, types); err != nil {
+			return nil, nil, err
 		}
 	}
-	hasSnapshot := slices.ContainsFunc(r.Left, func(l *Leftover) bool { return l.IsSnapshot })
-	if !hasSnapshot { // only the fate of a snapshot depends on other finished runs, whose hosts may be gone
-		cluster = lists.Filter(cluster, func(other *Run) bool { return other == r || !other.isOver })
+	return r, append(cluster, r.withUser(state)...), nil
+}
+
+// ForeignRun is ReadRun for a run that another machine has the record of. It must have ended, or have been taken over.
+func ForeignRun(state, id string) (r *Run, cluster []*Run) {
+	r = &Run{ID: id, Ended: time.Now(), isOver: true}
+	return r, r.withUser(state)
+}
+
+func (r *Run) withUser(state string) []*Run {
+	if user := runs.FindUser(state, r.ID); user != "" {
+		return []*Run{r, {ID: user, inputs: []string{r.ID}}}
 	}
-	r.isOver = r.state == runs.RunOK || r.state == runs.RunAborted // its hooks need no old data
-	return r, cluster, nil
+	return []*Run{r}
+}
+
+// readSuccessors returns the later runs of the same playbook on the same cluster, newest first.
+func (r *Run) readSuccessors(state string, types []*engine.Type) (later []*Run, err error) {
+	all, err := runs.RunsNamed(state, "", 0)
+	if err != nil {
+		return nil, err
+	}
+	for _, named := range all {
+		if named.Identity.ID == r.ID {
+			break
+		}
+		other, err := readRun(state, named.Identity.ID, types)
+		if err == nil && other.Playbook == r.Playbook && other.Cluster == r.Cluster && other.Inventory == r.Inventory { // an unreadable run replaces none
+			later = append(later, other)
+		}
+	}
+	return later, nil
 }
 
 // IsOld reports whether a run is over, and has been since before the time.

@@ -1,11 +1,13 @@
 // Package retention removes what runs leave behind: their records and the logs of fleet runs in the state
-// folder, and snapshots and old data on hosts. It removes only what a journal names, and nothing of a run
-// that is open. It must not know inventories or the terminal.
+// folder, and snapshots and old data on hosts. On hosts it removes only what a run has named with its ID, or has
+// staged, and nothing of a run that is open. It must not know inventories or the terminal.
 //
 // Begin reading with Expire, which every run calls, and with Purge, which a person starts.
 package retention
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -19,8 +21,8 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -39,11 +41,22 @@ type Run struct {
 	// counts as that of an open run if there is no record.
 	leftStopped bool
 	inputs      []string // of an open run: the values of its variables that are texts
+
+	hostsToSearch []string // on which it may have left more than its results name
+	mayStage      bool     // it was aborted, and has tasks that stage copies
+	isSearched    bool     // Left has all that those hosts have
 }
 
-// readRun reads a run. types says which results name what a task has left.
+// readRun reads a run. Of a finished one it decodes only the lines that can name what it has left, or a unit's state.
 func readRun(state, id string, types []*engine.Type) (*Run, error) {
-	r, err := runs.OpenRun(state, id)
+	if _, err := os.Lstat(runs.Folder(state, id)); errors.Is(err, fs.ErrNotExist) {
+		return nil, engine.Tag(err, runs.ErrInput)
+	}
+	texts := []string{id, `"active_state"`}
+	for _, typ := range lists.Filter(types, (*engine.Type).Stages) {
+		texts = append(texts, `"type":"`+typ.Name+`"`)
+	}
+	r, changes, err := runs.ReadHostChanges(state, id, texts)
 	if err != nil {
 		return nil, err
 	}
@@ -68,50 +81,69 @@ func readRun(state, id string, types []*engine.Type) (*Run, error) {
 		}
 	}
 	stopped := map[string]bool{} // by host
-	for _, t := range r.History {
-		if active := report.StringAttr(t.Results, "active_state"); active != "" && t.Effect != engine.Read {
-			stopped[t.Host] = active != "active" && active != "activating"
+	for _, c := range changes {
+		if active := readField[string](c.Results, "active_state"); active != "" {
+			stopped[c.Host] = active != "active" && active != "activating"
 		}
-		mayHaveLeft := t.Changed || t.State != ""
-		if i := slices.IndexFunc(types, func(typ *engine.Type) bool { return typ.Name == t.Type }); i >= 0 && mayHaveLeft && t.Host != "" {
-			run.addLeftovers(t, types[i])
+		if typ := lists.Find(types, func(typ *engine.Type) bool { return typ.Name == c.Type }); typ != nil {
+			run.addLeftovers(c, *typ)
+			run.noteSearch(c, *typ, r.Apart)
 		}
 	}
 	run.leftStopped = slices.Contains(slices.Collect(maps.Values(stopped)), true)
 	return run, nil
 }
 
+// readField returns a field of a JSON object; zero if it has none of that type.
+func readField[T any](object json.RawMessage, name string) (value T) {
+	var fields map[string]json.RawMessage
+	if bytes.Contains(object, []byte(name)) && json.Unmarshal(object, &fields) == nil {
+		_ = json.Unmarshal(fields[name], &value) // anything else is not what the caller looks for
+	}
+	return value
+}
+
 // addLeftovers adds what a task has left. A path without the run's ID in its name may not be ours.
-func (r *Run) addLeftovers(t runs.RecordedTask, typ *engine.Type) {
+func (r *Run) addLeftovers(c runs.HostChange, typ *engine.Type) {
 	for _, result := range typ.Aside {
-		l := &Leftover{Host: t.Host, Path: findAside(t, typ, result), IsSnapshot: typ.Independent}
+		l := &Leftover{Host: c.Host, Path: findAside(c, typ, result), IsSnapshot: typ.Independent, size: readField[int64](c.Results, "size")}
 		isOurs := path.IsAbs(l.Path) && path.Clean(l.Path) == l.Path && strings.Contains(path.Base(l.Path), r.ID)
 		isLocalSnapshot := l.IsSnapshot && l.Host == localhost
-		isListed := slices.ContainsFunc(r.Left, func(o *Leftover) bool { return o.Host == l.Host && o.Path == l.Path })
-		if !isOurs || isLocalSnapshot || isListed {
+		if !isOurs || isLocalSnapshot {
 			continue
 		}
-		if t.Results.Type().HasAttribute("size") {
-			if size, _ := t.Results.GetAttr("size").Unmark(); size.Type() == cty.Number && !size.IsNull() {
-				l.size, _ = size.AsBigFloat().Int64()
-			}
+		if c.Results == nil {
+			l.size = anySize
 		}
-		r.Left = append(r.Left, l)
+		if listed := r.findLeft(l.Host, l.Path); listed != nil {
+			listed.size = l.size // of the last attempt
+		} else {
+			r.Left = append(r.Left, l)
+		}
 	}
 }
 
-// findAside returns the path in a result of a task. An attempt that has failed has no results, but may have copied
-// data first. Its recorded state then has the path under the name of the result.
-func findAside(t runs.RecordedTask, typ *engine.Type, result string) string {
-	if t.Changed {
-		return report.StringAttr(t.Results, result)
+func (r *Run) findLeft(host, file string) *Leftover {
+	if i := slices.IndexFunc(r.Left, func(l *Leftover) bool { return l.Host == host && l.Path == file }); i >= 0 {
+		return r.Left[i]
 	}
-	var state map[string]any
-	if typ.Independent || json.Unmarshal([]byte(t.State), &state) != nil {
+	return nil
+}
+
+// findAside returns the path in a result of a task. An attempt that has failed or was killed has no results, but may
+// have moved or copied data first. Its state or its arguments then have the path under the name of the result.
+func findAside(c runs.HostChange, typ *engine.Type, result string) string {
+	switch {
+	case c.Changed:
+		return readField[string](c.Results, result)
+	case c.Results != nil:
 		return ""
+	case c.HadNoEffect && typ.Independent:
+		return ""
+	case c.HadNoEffect: // its target may have been there before
+		return readField[string](c.State, result)
 	}
-	aside, _ := state[result].(string) // anything else is not a path
-	return aside
+	return cmp.Or(readField[string](c.State, result), readField[string](c.Args, result))
 }
 
 // localhost is the machine that etcdplay runs on. A snapshot is there because somebody wants to keep it.
@@ -119,7 +151,8 @@ const localhost = "localhost"
 
 // mayGo reports whether nothing depends on the record any more.
 func (r *Run) mayGo() bool {
-	return r.isOver && !r.leftStopped && !slices.ContainsFunc(r.Left, func(l *Leftover) bool { return l.Fate != Gone })
+	isAllKnown := r.isSearched || len(r.hostsToSearch) == 0
+	return r.isOver && !r.leftStopped && isAllKnown && !slices.ContainsFunc(r.Left, func(l *Leftover) bool { return l.Fate != Gone })
 }
 
 // removeFolder removes the folder of a run or of a fleet run. Its journal is last, so that the rest is still

@@ -44,7 +44,7 @@ func Move() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Thorough: true, Adapts: true, Timeout: time.Hour,
 		Usual: engine.Usual{Seconds: 2, PerGiB: 20}, Aside: []string{"aside"},
 		Check: checkMove, Observe: observeMove, Plan: plans.Saying("move the data", planMove), Guard: guardMove, Apply: applyMove,
-		Settle: settleMove, Verify: verifyMove, Advance: advanceMove,
+		Settle: settleMove, Verify: verifyMove, Advance: advanceMove, Staged: listStaged,
 	})
 }
 
@@ -188,12 +188,16 @@ func applyMove(ctx context.Context, h engine.Hands, a moveArgs, s moveState) (mo
 	return now.results(), err
 }
 
-// settleMove first waits for the script of the interrupted task, which may still be copying.
-func settleMove(ctx context.Context, l engine.Look, a moveArgs, _ moveState) (engine.Settlement, moveResults, error) {
+// observeAfterScript first waits for the script of an interrupted task, which may still be copying.
+func observeAfterScript(ctx context.Context, l engine.Look, a moveArgs) (moveState, error) {
 	if _, err := query(ctx, l.Host, `[ ! -d "$SANDBOX_ROOT$1" ] || flock 9 9<"$SANDBOX_ROOT$1"`, a.lockedDir()); err != nil {
-		return "", moveResults{}, err
+		return moveState{}, err
 	}
-	now, err := observeMove(conn.Afresh(ctx), l, a)
+	return observeMove(conn.Afresh(ctx), l, a)
+}
+
+func settleMove(ctx context.Context, l engine.Look, a moveArgs, _ moveState) (engine.Settlement, moveResults, error) {
+	now, err := observeAfterScript(ctx, l, a)
 	return plans.Settlement(now.isDone(), now.IsStaging || !now.HasData), now.results(), err
 }
 
@@ -203,6 +207,16 @@ func verifyMove(ctx context.Context, l engine.Look, a moveArgs, _ moveResults) e
 		return errors.New("the data has not moved from " + a.From + " to " + a.To)
 	}
 	return err
+}
+
+// listStaged returns the staging directories, unless one of them may have the only current data: see move.sh.
+func listStaged(ctx context.Context, l engine.Look, a moveArgs, _ moveState) ([]engine.StagedCopy, error) {
+	now, err := observeAfterScript(ctx, l, a)
+	if err != nil || (!now.HasData && !now.Arrived) {
+		return nil, err
+	}
+	staging := stagingName(l.RunID)
+	return []engine.StagedCopy{{Path: path.Join(a.From, staging)}, {Path: path.Join(a.To, staging)}}, nil
 }
 
 func advanceMove(host, _ string, a moveArgs, _ moveResults, w *world.World) {

@@ -41,7 +41,7 @@ func Type() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Timeout: progress.DataTimeout, Usual: engine.Usual{Seconds: 0.75, PerGiB: 3},
 		Check: checkRestore, Observe: observeRestore, Plan: plans.Preparing("restore the snapshot beside the data", planRestore), Guard: guardRestore, Apply: applyRestore,
 		Settle: settleRestore, Verify: verifyRestore, Advance: advanceRestore,
-		Footprint: footprintOfRestore,
+		Footprint: footprintOfRestore, Staged: listStaged,
 		Precheck: func(ctx context.Context, l engine.Look, a restoreArgs, _ *world.World) error {
 			capacity.NoteRestore(ctx, l, a.Snapshot) // for the members that join afterwards
 			return nil

@@ -37,7 +37,7 @@ func Type() *engine.Type {
 		Usual: engine.Usual{Seconds: 1, PerGiB: 8}, Aside: []string{"path"},
 		ReachOf: func(a saveArgs) engine.Reach { return engine.Reach{Paths: []string{a.Path}} },
 		Observe: observeSave, Plan: plans.Saying("save a snapshot", planSave), Precheck: precheckSave, Guard: guardSave, Apply: applySave,
-		Settle: settleSave, Verify: verifySave, Advance: advanceSave,
+		Settle: settleSave, Verify: verifySave, Advance: advanceSave, Staged: listStaged,
 	})
 }
 

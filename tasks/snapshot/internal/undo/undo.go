@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
@@ -21,6 +23,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/layout"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/remains"
 )
 
 // Type returns a host to its restore point.
@@ -36,7 +39,7 @@ func Type() *engine.Type {
 		Usual: engine.Usual{Seconds: 1}, Aside: []string{"kept_data", "kept_wal", "kept_settings"},
 		Check:   func(a undoArgs) error { return checkRunID(a.Run) },
 		Observe: observeUndo, Plan: plans.Saying("put back the old data and settings", planUndo), Footprint: footprintOfUndo, Guard: guardUndo, Apply: applyUndo,
-		Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo, Loses: findLossOfUndo,
+		Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo, Loses: findLossOfUndo, Staged: listNeverUsed,
 	})
 }
 
@@ -207,6 +210,29 @@ func verifyUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoResults) e
 		return errors.New(now.own.findObstacle())
 	}
 	return nil
+}
+
+// listNeverUsed returns the restored data that was set aside without ever having been in place. Until the old member runs
+// again, its name shows how far the way back has come.
+func listNeverUsed(ctx context.Context, l engine.Look, _ undoArgs, s undoState) (staged []engine.StagedCopy, err error) {
+	for _, rename := range slices.Backward(s.Renames) {
+		if strings.HasSuffix(rename[0], ".restored-"+l.RunID) {
+			staged = append(staged, engine.StagedCopy{Path: rename[1]})
+		}
+	}
+	if len(staged) == 0 {
+		return nil, nil
+	}
+	var unit world.HostEvidence
+	if _, err := remains.InspectUnit(ctx, &unit, l.Host, l, false); err != nil || !unit.Running || unit.Masked {
+		return nil, err
+	}
+	for _, c := range staged {
+		if why, err := file.FindUse(ctx, l.Host, l.Cluster, c.Path); why != "" || err != nil {
+			return nil, err
+		}
+	}
+	return staged, nil
 }
 
 // advanceUndo replaces the cluster in the model by one that has a stopped member on each host that is back.

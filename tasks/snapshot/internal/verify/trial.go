@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"path"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -34,7 +35,7 @@ func Trial() *engine.Type {
 		Effect: engine.Change, Where: engine.Either, Independent: true, Timeout: progress.DataTimeout,
 		Usual: engine.Usual{Seconds: 0.75, PerGiB: 10},
 		Check: checkTrial, Observe: observeTrial, Plan: plans.Preparing("test-restore the snapshot", planTrial), Guard: guardTrial, Apply: applyTrial,
-		Settle: settleTrial, Verify: verifyTrial, Advance: advanceTrial,
+		Settle: settleTrial, Staged: listScratch, Verify: verifyTrial, Advance: advanceTrial,
 	})
 }
 
@@ -246,6 +247,14 @@ func reportNoMemory(h engine.Hands, a trialArgs, why string) (trialResults, erro
 func reportUnverified(h engine.Hands, a trialArgs, warning string) trialResults {
 	h.Warn("The snapshot is not verified", warning)
 	return trialResults{Path: a.Path, Warning: warning}
+}
+
+// listScratch returns the directory of a test restore that was killed. One that the task names may be another run's by now.
+func listScratch(_ context.Context, l engine.Look, a trialArgs, _ trialState) ([]engine.StagedCopy, error) {
+	if !strings.Contains(a.scratchDir(l.RunID), l.RunID) {
+		return nil, nil
+	}
+	return []engine.StagedCopy{{Path: a.scratchDir(l.RunID)}}, nil
 }
 
 // checkTrialBinary refuses a launcher in place of the etcd that a task names, if it names one.

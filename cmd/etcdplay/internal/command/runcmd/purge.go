@@ -14,10 +14,13 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/file"
@@ -30,14 +33,18 @@ type purgeFlags struct {
 
 func purgeCommand(ui *console.Console) *cobra.Command {
 	var flags purgeFlags
+	var target site.Target
 	cmd := &cobra.Command{
 		Use:   "purge RUN | --older-than DAYS",
 		Short: "permanently remove old data, snapshots and records of runs",
 		Long: `Permanently removes the data directories that a run has moved aside, and the
-snapshots that it has left on hosts. It refuses to do so unless all members are
-healthy, because the data may still be needed. The newest snapshot of each
-playbook is kept. If the inventory requires approvals, it prints the commands for
-a plan instead.
+snapshots and staged copies that it has left on hosts. It refuses to do so unless
+all members are healthy, because the data may still be needed. The newest
+snapshot of each playbook is kept. If the inventory requires approvals, it prints
+the commands for a plan instead.
+
+For a run of another machine, give its full ID. The run must have ended, or have
+been taken over. Only then --inventory and --cluster are needed.
 
 With --older-than it does this for all runs that ended longer ago than that, and
 then removes their records, and the logs of fleet runs. It keeps unfinished runs,
@@ -56,7 +63,10 @@ and whatever the newest run of each playbook has left. Backups are not touched.`
 				return exit.Usagef("--yes removes without asking.", "This needs confirmation, but stdin is not a terminal. Nothing was removed.")
 			}
 			if len(args) > 0 {
-				return purgeRun(ui, args, flags)
+				return purgeRun(ui, args[0], target, flags)
+			}
+			if target.Inventory != "" || target.Cluster != "" {
+				return exit.Usagef("Leave out --inventory and --cluster.", "--older-than purges the runs of all clusters. Nothing was removed.")
 			}
 			age, err := parseAge(flags.olderThan)
 			if err != nil {
@@ -65,6 +75,8 @@ and whatever the newest run of each playbook has left. Backups are not touched.`
 			return purgeOld(ui, time.Now().Add(-age), flags)
 		},
 	}
+	cmd.Flags().StringVarP(&target.Inventory, "inventory", "i", "", "inventory `FILE` of a run of another machine (default: $ETCDPLAY_INVENTORY, then inventory.hcl)")
+	cmd.Flags().StringVar(&target.Cluster, "cluster", "", "`NAME` of that run's cluster, if the inventory has several")
 	cmd.Flags().StringVar(&flags.olderThan, "older-than", "", "all runs that ended more than `DAYS` ago, such as 90d")
 	cmd.Flags().BoolVar(&flags.dry, "dry-run", false, "only list what would be removed")
 	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "remove without asking")
@@ -84,23 +96,24 @@ func (f purgeFlags) confirm(ctx context.Context, ui *console.Console) (bool, err
 	return err == nil, err
 }
 
-func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
-	r, err := ui.Site.OpenRun(args...)
-	if errors.Is(err, runs.ErrInput) {
-		return fmt.Errorf("%w. If the run was started on another machine, look beside the data directories for names with its ID, and remove them with %s",
-			err, advice.Run("purge", "old=HOST:PATH"))
-	}
-	if err != nil {
-		return err
-	}
-	switch r.State {
-	case runs.RunOK, runs.RunAborted:
-	default:
-		return exit.Refusef("run %s is %s, so the data that it moved aside may still be needed. Resume or abort the run first.", r.Identity.ID, r.State)
-	}
+func purgeRun(ui *console.Console, id string, target site.Target, flags purgeFlags) error {
 	state, err := ui.Site.StateDir()
 	if err != nil {
 		return err
+	}
+	r, err := ui.Site.OpenRun(id)
+	if errors.Is(err, runs.ErrInput) {
+		return purgeForeign(ui, state, id, target, flags, err)
+	}
+	if err != nil {
+		return err
+	}
+	switch {
+	case r.State == runs.RunOK, r.State == runs.RunAborted:
+	case r.TakenOverBy != nil:
+		return exit.Refusef("run %s was taken over, and is still open. Close it first with %s, which undoes nothing.", r.Identity.ID, advice.Inline("abort", r.Identity.ID))
+	default:
+		return exit.Refusef("run %s is %s, so the data that it moved aside may still be needed. Resume or abort the run first.", r.Identity.ID, r.State)
 	}
 	run, cluster, err := retention.ReadRun(state, r.Identity.ID, ui.Site.Types())
 	if err != nil {
@@ -113,10 +126,53 @@ func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
 	defer op.Close()
 	in := ui.CatchSignals()
 	defer in.Stop()
-	if err := checkAllHealthy(in.Ctx, op); err != nil {
+	return purgeFromHosts(in.Ctx, ui, op, run, cluster, flags)
+}
+
+// purgeForeign purges a run that this machine has no record of, if the hosts know that nobody can resume it.
+func purgeForeign(ui *console.Console, state, id string, target site.Target, flags purgeFlags, unknown error) error {
+	if !engine.IsRunID(id) {
+		return fmt.Errorf("%w. For a run that was started on another machine, give its full ID", unknown)
+	}
+	op, err := operation.Bind(ui.Site, sourceOfPurge(target, id))
+	if err != nil {
+		return fmt.Errorf("%w. To look for its data on the hosts: %w", unknown, err)
+	}
+	defer op.Close()
+	in := ui.CatchSignals()
+	defer in.Stop()
+	if err := op.ReadHosts(in.Ctx); err != nil {
 		return err
 	}
-	retention.Look(in.Ctx, cluster, connectorOf(op))
+	note := lists.Find(runs.ReadNotes(in.Ctx, op.Program, op.Env()), func(n runs.Note) bool { return n.RunID == id })
+	if note == nil {
+		return fmt.Errorf("%w. The hosts have no note of it either, so it may not have ended. If it has, look beside the data directories for names with its ID, and remove them with %s",
+			unknown, advice.Run("purge", "old=HOST:PATH"))
+	}
+	hasEnded := note.End == string(runs.RunOK) || note.End == string(runs.RunAborted)
+	if !hasEnded && note.TakenOverBy == nil {
+		return exit.Refusef("run %s of %s%s is not closed, so its data may still be needed. Resume or abort the run there. If that machine is lost, %s says how to take the run over.",
+			id, note.User, prose.OnHost(note.Machine), advice.Inline("check"))
+	}
+	run, cluster := retention.ForeignRun(state, id)
+	return purgeFromHosts(in.Ctx, ui, op, run, cluster, flags)
+}
+
+// sourceOfPurge names a cluster as its inventory is today. The playbook is not run, but needs a value.
+func sourceOfPurge(target site.Target, id string) operation.Source {
+	target.Vars = []string{"old=localhost:/" + id}
+	return operation.Source{Playbook: "purge", Target: target, WithoutSecrets: true}
+}
+
+// purgeFromHosts removes what one run has left. cluster is what retention.Look needs.
+func purgeFromHosts(ctx context.Context, ui *console.Console, op *operation.Binding, run *retention.Run, cluster []*retention.Run, flags purgeFlags) error {
+	if err := checkAllHealthy(ctx, op); err != nil {
+		return err
+	}
+	if err := newSearch(op).Complete(ctx, run, op.Program.Cluster.Members...); err != nil {
+		return err
+	}
+	retention.Look(ctx, cluster, connectorOf(op))
 	var there []*retention.Leftover
 	for _, l := range run.Left {
 		if l.Err != nil {
@@ -124,7 +180,7 @@ func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
 		}
 		goes := l.Fate == retention.Spare || l.Fate == retention.Kept && !l.IsSnapshot // the operator has named the run
 		if goes {
-			if err := checkUnused(in.Ctx, op, l); err != nil {
+			if err := checkUnused(ctx, op, l); err != nil {
 				return err
 			}
 		}
@@ -133,16 +189,32 @@ func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
 		}
 	}
 	if len(there) == 0 {
-		ui.Notice("summary", "", "Run "+r.Identity.ID+" has no old data left to remove.")
+		ui.Notice("summary", "", "Run "+run.ID+" has no old data left to remove.")
 		return nil
 	}
 	if op.Program.Approval.Required > 0 {
 		return refuseUnapprovedPurge(op, there)
 	}
-	if goOn, err := flags.confirm(in.Ctx, ui); !goOn {
+	if goOn, err := flags.confirm(ctx, ui); !goOn {
 		return err
 	}
-	return removeLeftovers(in.Ctx, ui, op, there)
+	return removeLeftovers(ctx, ui, op, there)
+}
+
+// newSearch lets package retention search the hosts of a cluster.
+func newSearch(op *operation.Binding) *retention.Search {
+	return &retention.Search{
+		ListNamed: func(ctx context.Context, name string) (map[string][]string, error) {
+			host, err := connectorOf(op)(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			return file.ListNamedAfterData(ctx, host, op.Program.Cluster.On(name))
+		},
+		ListStaged: func(ctx context.Context, id string) (map[string][]string, error) {
+			return runs.ListStaged(ctx, op.Program, op.Env(), id)
+		},
+	}
 }
 
 func connectorOf(op *operation.Binding) retention.Connect {

@@ -12,8 +12,10 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -91,17 +93,20 @@ func purgeOld(ui *console.Console, before time.Time, flags purgeFlags) error {
 // findSpare lists what old runs have left on the hosts of a cluster, and returns what may be removed. The
 // caller closes op unless it is nil. No host is contacted if no old run has left anything.
 func findSpare(ctx context.Context, ui *console.Console, p *retention.Purge, cluster []*retention.Run) (op *operation.Binding, spare []*retention.Leftover, err error) {
-	var old []*retention.Leftover
-	for _, r := range cluster {
-		if p.IsOld(r) {
-			old = append(old, r.Left...)
-		}
-	}
-	if len(old) == 0 {
+	oldRuns := lists.Filter(cluster, func(r *retention.Run) bool { return p.IsOld(r) && r.MayHaveLeft() })
+	if len(oldRuns) == 0 {
 		return nil, nil, nil
 	}
 	if op, err = bindHealthy(ctx, ui, cluster); err != nil {
 		return nil, nil, err
+	}
+	var old []*retention.Leftover
+	search := newSearch(op)
+	for _, r := range oldRuns {
+		if err := search.Complete(ctx, r); err != nil {
+			ui.Notice("kept", "", fmt.Sprintf("The record of run %s is kept, because hosts may have more of its data: %s", r.ID, prose.OneLine(err.Error())))
+		}
+		old = append(old, r.Left...)
 	}
 	retention.Look(ctx, cluster, connectorOf(op))
 	for _, l := range old {
@@ -120,9 +125,8 @@ func findSpare(ctx context.Context, ui *console.Console, p *retention.Purge, clu
 // bindHealthy connects to the cluster of these runs as its inventory is today, since their own playbooks and
 // values may not fit it any more. It returns an error unless the cluster is healthy. One of the runs has left something.
 func bindHealthy(ctx context.Context, ui *console.Console, cluster []*retention.Run) (*operation.Binding, error) {
-	r := cluster[slices.IndexFunc(cluster, func(r *retention.Run) bool { return len(r.Left) > 0 })]
-	old := "old=" + r.Left[0].Host + ":/" + r.ID // the playbook is not run, but needs a value
-	src := operation.Source{Playbook: "purge", Inventory: r.Inventory, Cluster: r.Cluster, Vars: []string{old}, WithoutSecrets: true}
+	r := cluster[slices.IndexFunc(cluster, (*retention.Run).MayHaveLeft)]
+	src := sourceOfPurge(site.Target{Inventory: r.Inventory, Cluster: r.Cluster}, r.ID)
 	if r.Mirrored { // a worker has only the run's copies
 		past, err := ui.Site.OpenRun(r.ID)
 		if err != nil {

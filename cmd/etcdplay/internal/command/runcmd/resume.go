@@ -49,9 +49,10 @@ func abortCommand(ui *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "abort [RUN]",
 		Short: "clean up after an interrupted or failed run, and close it",
-		Long: `Runs the remaining rescue and always tasks of the interrupted phase, then closes
-the run, which cannot be resumed any more, and lists what is left to do by hand.
-It shows these tasks first and asks; without a terminal it does not ask. Members
+		Long: `Runs the remaining rescue and always tasks of the interrupted phase, removes the
+copies of the data that the run has staged, then closes the run, which cannot be
+resumed any more, and lists what is left to do by hand. It shows this first and
+asks; without a terminal it does not ask. Old data of members stays, and members
 that others have added since are left alone.
 
 If the playbook has a rollback, as restore-v3 does, abort runs it. If the rollback

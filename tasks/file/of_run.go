@@ -1,0 +1,48 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+)
+
+// ListNamedAfterData returns the paths on a host that have the ID of a run in their name, and are named after the
+// member's data: DATA_DIR.NAME, DATA_DIR/member.NAME and WAL_DIR.NAME. They are listed by the last ID in
+// their name, which is that of the run that has given them the name. Neither directory itself is among them.
+func ListNamedAfterData(ctx context.Context, r conn.Reader, c engine.Cluster) (byRun map[string][]string, err error) {
+	dirs, err := listMemberDirs(ctx, r, c)
+	if err != nil {
+		return nil, err
+	}
+	var stems []string
+	for _, dir := range dirs {
+		stems = lists.AppendNew(lists.AppendNew(stems, dir), path.Join(dir, "member"))
+	}
+	byRun = map[string][]string{}
+	for _, stem := range stems {
+		parent, err := conn.Resolve(ctx, r, path.Dir(stem))
+		var entries []conn.Info
+		if err == nil {
+			entries, err = r.ReadDir(ctx, parent)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+			return nil, err
+		}
+		for _, e := range entries {
+			found := path.Join(path.Dir(stem), path.Base(e.Path))
+			ending, isNamedAfter := strings.CutPrefix(found, stem+".")
+			if ids := runInName.FindAllString(ending, -1); isNamedAfter && len(ids) > 0 && !slices.Contains(dirs, found) {
+				byRun[ids[len(ids)-1]] = lists.AppendNew(byRun[ids[len(ids)-1]], found)
+			}
+		}
+	}
+	return byRun, nil
+}
