@@ -125,7 +125,7 @@ func TestExpressionsAreShort(t *testing.T) {
 func TestNoTextIsCutByHand(t *testing.T) {
 	allowed := []string{
 		// No function knows HOST:PATH, or the ID of a run.
-		`regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o)`,
+		`regex("^[^:]+:/(.*/)?([^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*|\\.etcdplay-[^/]+\\.tmp)$", o)`,
 		`regex("^([^:]+):(.*)$", o)`,
 		// Only counts the numbers of a version that version_minor has accepted.
 		`split(".", var.to)`,

@@ -18,7 +18,7 @@ const modulePath = "github.com/etcdplay/etcdplay/"
 var orders = [][]string{
 	{"engine", "playbooks", "hcl", "tasks", "cmd"},
 	{"engine", "engine/internal", "engine/runs", "engine/planfile"},
-	below("engine/internal", "outcome evaluate observe managed history lease next planner redact event watch hooks runnote"),
+	below("engine/internal", "outcome evaluate observe managed history lease next planner redact event watch hooks runnote staging"),
 	slices.Concat(taskLibraries, below("tasks/internal", "jobs testkit")),
 	below("tasks/check/internal", "recovery flaws facts probe gather diagnose wording"),
 	slices.Concat(

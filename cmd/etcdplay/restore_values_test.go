@@ -117,7 +117,7 @@ func compareValues(t *testing.T, now, then map[string]engine.Expr, s *engine.Sco
 			got = cty.ObjectVal(values)
 		}
 		if name == "way_back" && got.IsKnown() {
-			got = cty.StringVal(strings.TrimSuffix(got.AsString(), ". Later, undo-restore returns to it"))
+			got = cty.StringVal(strings.NewReplacer(". Later, undo-restore returns to it", "", ". The new snapshot stays beside it", "").Replace(got.AsString()))
 		}
 		if found.HasErrors() != foundThen.HasErrors() || !withoutWording(got).RawEquals(withoutWording(want)) {
 			t.Errorf("%s: got %#v, %v; want %#v", name, got, found, want)

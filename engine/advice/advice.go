@@ -79,7 +79,8 @@ func (s Selection) addFlags(command string) string {
 		return command
 	}
 	updatesInventory := words[1] == "init" && slices.Contains(words, "--update")
-	takesFlags := Selects(words[1]) || updatesInventory
+	purgesRun := words[1] == "purge" && len(words) > 2 && !strings.HasPrefix(words[2], "-") // which may be of another machine
+	takesFlags := Selects(words[1]) || updatesInventory || purgesRun
 	hasInventory := slices.Contains(words, "--inventory") || slices.Contains(words, "-i")
 	if !takesFlags || hasInventory {
 		return command

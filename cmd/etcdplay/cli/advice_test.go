@@ -62,7 +62,7 @@ func TestAdvice(t *testing.T) {
 		if cmd.Name() == "init" { // it takes these flags only with --update
 			continue
 		}
-		if cmd.Flag("inventory") != nil && cmd.Flag("cluster") != nil && !advice.Selects(cmd.Name()) {
+		if cmd.Flag("inventory") != nil && cmd.Flag("cluster") != nil && !advice.Selects(cmd.Name()) && cmd.Name() != "purge" { // it takes them only with a run
 			t.Errorf("advice.Selects lacks %s", cmd.Name())
 		}
 	}

@@ -39,7 +39,7 @@ var besides = map[string]string{
 	"init": "URL", "init --cert": "--key small", "init --key": "--cert small",
 	"init --etcd-password-file": "--etcd-user root",
 	"approve":                   "--yes", "run": "--yes", "schedule": "--dry-run --on a", "fleet run": "--yes", "keys": "ls",
-	"salvage": "data -o new.db",
+	"salvage": "data -o new.db", "purge": "20261122T095500Z-0a1b --yes",
 }
 
 // hugeCommands returns a command line for each argument and flag of cmd and its subcommands that takes
