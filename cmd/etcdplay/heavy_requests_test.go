@@ -22,7 +22,7 @@ var withOwnEtcd = []string{
 	"cmd/etcdplay/internal/command/sandboxcmd/demo_keys.go",
 	"cmd/internal/", // tests, benchmarks, and the sandboxes of scenarios
 	"tasks/internal/testkit/snaptest/",
-	"tasks/snapshot/internal/verify/trial_host.go",
+	"tasks/snapshot/internal/verify/trial_etcd_host.go",
 }
 
 var (
