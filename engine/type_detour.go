@@ -67,6 +67,14 @@ func (t detoured) footprint(ctx context.Context, l Look, args cty.Value, s State
 	return f
 }
 
+func (t detoured) staged(ctx context.Context, l Look, args cty.Value, s State) (copies []StagedCopy, err error) {
+	err = t.detour(ctx, Access{Look: l, Args: args}, func(a Access) (err error) {
+		copies, err = t.taskImpl.staged(ctx, a.Look, a.Args, s)
+		return err
+	})
+	return copies, err
+}
+
 func (t detoured) loses(ctx context.Context, l Look, args cty.Value, w *world.World) (loss Loss) {
 	err := t.detour(ctx, Access{Look: l, Args: args}, func(a Access) error {
 		loss = t.taskImpl.loses(ctx, a.Look, a.Args, w)

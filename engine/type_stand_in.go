@@ -57,6 +57,8 @@ func (standIn) recalls() bool { return false }
 
 func (standIn) footprint(context.Context, Look, cty.Value, State) Footprint { return Footprint{} }
 
+func (standIn) stages() bool { return false }
+
 func (standIn) waits() bool { return false }
 
 func (t standIn) report(args cty.Value, _ State) cty.Value { return t.unobserved(args) }

@@ -40,6 +40,7 @@ var callers = map[string]func(ctx context.Context, t *Type, args cty.Value){
 	"Settle":    func(ctx context.Context, t *Type, args cty.Value) { _, _, _ = t.Settle(ctx, Look{}, args, State{}) },
 	"Verify":    func(ctx context.Context, t *Type, args cty.Value) { _ = t.Verify(ctx, Look{}, args, args) },
 	"Gone":      func(ctx context.Context, t *Type, args cty.Value) { _, _ = t.Gone(ctx, Look{}, args) },
+	"Staged":    func(ctx context.Context, t *Type, args cty.Value) { _, _ = t.ListStaged(ctx, Look{}, args, State{}) },
 	"Longer":    nil, // only Settle calls it
 }
 

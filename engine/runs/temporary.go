@@ -2,15 +2,15 @@ package runs
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
 )
 
-// provideAgain has a finished round bring back its temporary file, and takes its recorded results. An abort goes on
-// without the file, since it has to be possible whatever is lost.
+// provideAgain has a finished round bring back its temporary file, and takes its recorded results. The run goes on
+// without the file, since the hosts may have all that they need. If not, the task that opens it fails.
 func (x *taskRun) provideAgain(ctx context.Context) (cty.Value, error) {
 	if _, err := x.checkRecorded(); err != nil {
 		return cty.NilVal, err
@@ -19,8 +19,8 @@ func (x *taskRun) provideAgain(ctx context.Context) (cty.Value, error) {
 		_, err := x.t.Type.Observe(ctx, look, x.plain)
 		return cty.EmptyObjectVal, err
 	})
-	if err != nil && !x.closes() {
-		return cty.NilVal, fmt.Errorf("getting its file again, because a later task needs it: %w", err)
+	if err != nil {
+		x.warn(planner.WarnOfTemporary(x.address, err))
 	}
 	return x.takeRecorded(ctx)
 }

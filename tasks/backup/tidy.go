@@ -70,22 +70,45 @@ func markStored(a storeArgs) error {
 	return os.WriteFile(storedMark(a), nil, 0o600)
 }
 
-func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
-	var p pendingBackup
+var errNotPending = errors.New("it does not describe the snapshot of a backup")
+
+func readPending(file string) (p pendingBackup, err error) {
 	text, err := os.ReadFile(file)
-	if err != nil {
-		return false, err
+	if err == nil && (json.Unmarshal(text, &p) != nil || !isOfBegin(p.Snapshot)) {
+		err = errNotPending
 	}
-	if json.Unmarshal(text, &p) != nil || !isOfBegin(p.Snapshot) {
+	return p, err
+}
+
+// FindOnlyCopy returns the file on this machine with the backup of a run that no destination has; "" if there is none.
+// Unless its name ends with .db, it is compressed with zstd and encrypted with age.
+func FindOnlyCopy(stateDir, run string) string {
+	p, err := readPending(fetchdir.Locate(stateDir, run+fetchdir.BackupEnding))
+	lacking := p.listLacking()
+	if err != nil || len(lacking) < len(p.Recipients) {
+		return ""
+	}
+	files := lists.Map(lacking, func(place string) string { return packedFile(storeArgs{Place: place, Snapshot: p.Snapshot}) })
+	if file := lists.Find(append([]string{p.Snapshot}, files...), exists); file != nil {
+		return *file
+	}
+	return ""
+}
+
+func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
+	p, err := readPending(file)
+	if errors.Is(err, errNotPending) {
 		return false, nil // the next backup removes the snapshot
+	} else if err != nil {
+		return false, err
 	}
 	dir := filepath.Dir(p.Snapshot)
 	if !exists(dir) {
 		return false, nil
 	}
-	record, trial, unread := snaprecord.Read(p.Snapshot)
+	record, _, unread := snaprecord.Read(p.Snapshot)
 	lacking := p.listLacking()
-	isOnlyCopy := trial != nil && len(lacking) == len(p.Recipients)
+	isOnlyCopy := unread == nil && len(lacking) == len(p.Recipients)
 	if !isRunOpen && !isOnlyCopy {
 		defer os.Remove(filepath.Dir(dir)) // unless it has other runs
 		return false, os.RemoveAll(dir)
@@ -111,7 +134,7 @@ func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
 	if err != nil && isOnlyCopy {
 		return true, fmt.Errorf("%s is the only copy of a backup, and stays unencrypted: %w", p.Snapshot, err)
 	}
-	return true, os.Remove(p.Snapshot)
+	return true, os.Remove(p.Snapshot) // a resume fetches it from a destination, or advises a new backup
 }
 
 // listLacking returns the destinations that do not have the snapshot.
@@ -121,11 +144,15 @@ func (p pendingBackup) listLacking() (places []string) {
 			places = append(places, place)
 		}
 	}
+	slices.Sort(places)
 	return places
 }
 
 func (p pendingBackup) packFor(places []string, sum Sum) error {
 	ctx := context.Background() // the command's own has ended
+	if err := journal.ReplaceFile(snaprecord.PackedMark(p.Snapshot), nil); err != nil {
+		return err
+	}
 	for _, place := range places {
 		file := packedFile(storeArgs{Place: place, Snapshot: p.Snapshot})
 		if _, ok := findPacked(ctx, file, sum, p.Recipients[place]); !ok {
@@ -140,7 +167,7 @@ func (p pendingBackup) packFor(places []string, sum Sum) error {
 			return err
 		}
 	}
-	return journal.ReplaceFile(snaprecord.PackedMark(p.Snapshot), nil)
+	return nil
 }
 
 func syncFile(path string) error {

@@ -78,7 +78,13 @@ func (s uploadState) matches(a uploadArgs) bool {
 
 func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadState, err error) {
 	l.Say("reading %s", a.From)
-	if s.Want, s.Bytes, err = a.readSourceSum(ctx, l); err != nil {
+	s.Want, s.Bytes, err = a.readSourceSum(ctx, l)
+	if a.isSourceGone(err) {
+		if sent, err := observeWithoutSource(ctx, l, a); err == nil && sent.matches(a) {
+			return sent, nil
+		}
+	}
+	if err != nil {
 		return s, err
 	}
 	if s.Secret, err = a.hasSecret(ctx, l, s.Bytes); err != nil {
@@ -317,7 +323,7 @@ func openAt(file string, offset int64) (io.ReadCloser, error) {
 // settleUpload relies on WriteFile writing the whole file or nothing.
 func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploadState) (engine.Settlement, uploadResults, error) {
 	now, err := observeUpload(ctx, l, a)
-	if errors.Is(err, fs.ErrNotExist) && a.SHA256 != nil { // the source is gone, as a fetched backup is in an abort
+	if a.isSourceGone(err) {
 		now, err = observeWithoutSource(ctx, l, a)
 	}
 	r := uploadResults{Changed: true, Path: a.Path, SHA256: now.Want}
@@ -332,6 +338,12 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 	return engine.Conflict, r, nil
 }
 
+// isSourceGone reports whether only the expected checksum is left of the file to copy, as of a backup that a resume or an
+// abort has not fetched again. err is that of reading the file.
+func (a uploadArgs) isSourceGone(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) && a.SHA256 != nil
+}
+
 // observeWithoutSource compares the file on the host with the expected checksum alone.
 func observeWithoutSource(ctx context.Context, l engine.Look, a uploadArgs) (s uploadState, err error) {
 	s.Want = *a.SHA256
@@ -339,7 +351,7 @@ func observeWithoutSource(ctx context.Context, l engine.Look, a uploadArgs) (s u
 		return s, err
 	}
 	sum, _, err := sumOnHost(ctx, l, l.Host, a.Path)
-	s.SHA256 = secret.Sum(sum)
+	s.SHA256, s.Bytes = secret.Sum(sum), s.Size
 	return s, err
 }
 

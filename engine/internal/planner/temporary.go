@@ -20,6 +20,11 @@ func (w *planWalk) provideAgain(ctx context.Context, t *engine.Task, r evaluate.
 	e.Args = args
 	observe, _ := w.prepareObservation(t, &e, s)
 	if _, err := observe(ctx); err != nil {
-		w.addWarnings(engine.Diagnostics{{Summary: "The file of " + e.Address + " is needed again, and is not available", Detail: prose.OneLine(err.Error())}})
+		w.addWarnings(engine.Diagnostics{WarnOfTemporary(e.Address, err)})
 	}
+}
+
+// WarnOfTemporary says why a task could not bring back its temporary file.
+func WarnOfTemporary(address string, cause error) engine.Diagnostic {
+	return engine.Diagnostic{Severity: engine.Warning, Summary: "The file of " + address + " may be needed again, and is not available", Detail: prose.OneLine(cause.Error())}
 }

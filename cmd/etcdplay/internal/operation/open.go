@@ -136,5 +136,5 @@ func (op *Operation) openPast(s site.Site) (err error) {
 func (op *Operation) Close() engine.Diagnostics {
 	op.planned, op.plan = true, nil
 	op.Binding.Close()
-	return append(op.notices.finish(op.failure), site.Tidy(op.state)...)
+	return append(op.notices.finish(op.failure), op.tidyState()...)
 }

@@ -83,9 +83,9 @@ func (s *marked) kill(point string, args ...string) {
 	s.play(0, "runs")
 }
 
-func (s *marked) abort() {
+func (s *marked) abort() string {
 	s.t.Helper()
-	s.play(0, "abort", "--yes", s.killed)
+	return s.play(0, "abort", "--yes", s.killed)
 }
 
 // interrupt presses Ctrl-C at a point.

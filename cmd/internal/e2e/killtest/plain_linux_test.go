@@ -41,9 +41,11 @@ func TestPlainDataOfBackup(t *testing.T) {
 		s.expectBackups(6+2*i, 2)
 	}
 
-	// The only copy outlasts its run, and a later backup replaces it.
-	s.kill(`^P1 task\.store`, backup...)
-	s.abort()
+	// The only copy outlasts its run, also before its test restore, and a later backup replaces it.
+	s.kill(`^P1 task\.trial`, backup...)
+	if out := s.abort(); !strings.Contains(out, "snapshot.db.first.packed") {
+		t.Errorf("abort does not name the only copy:\n%s", out)
+	}
 	copies, _ := filepath.Glob(filepath.Join(s.state, "etcdplay", "backup", "demo", "*", "*.packed"))
 	if len(copies) != 2 {
 		t.Errorf("got the encrypted copies %v, want one for each destination", copies)
@@ -107,11 +109,11 @@ func TestPlainDataOfRestore(t *testing.T) {
 	showKey()
 	s.expectOnlyMemberData("an aborted restore")
 
-	// A resume fetches the backup again until the hosts have its data, and not afterwards.
+	// A resume fetches the backup again. It does without it once the hosts have its data, and does not try in later phases.
 	s.interrupt(`^P1 task\.send`, slices.Concat([]string{"run", saved}, confirm)...)
 	s.kill(`^P3 task\.restore`, resume...)
-	s.kill(`^P7 task\.halt`, resume...)
 	defer s.hide(s.keyFile)()
+	s.kill(`^P7 task\.halt`, resume...)
 	if out := s.play(0, resume...); strings.Contains(out, "needed again") {
 		t.Errorf("the backup was fetched although the hosts have its data:\n%s", out)
 	}
@@ -194,5 +196,5 @@ func TestPlainDataOfRecovery(t *testing.T) {
 	for _, host := range []string{"demo-etcd-2", "demo-etcd-3"} {
 		s.check(nil, s.box.StopHost(s.context(), host))
 	}
-	s.tryJob(`^P4 .*task\.restore\[`, "recover-quorum-v3", "--var", "lost=demo-etcd-2,demo-etcd-3", "--confirm", "lose 0 revisions or more")
+	s.tryJob(`^P4 .*task\.restore\[`, "recover-quorum-v3", "--var", "lost=demo-etcd-2,demo-etcd-3", "--confirm", "lose 0 revisions or more", "--confirm", "lose 0 revisions")
 }
