@@ -2,7 +2,6 @@ package killtest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -178,16 +177,19 @@ func TestPlainDataOfUpkeep(t *testing.T) {
 	s.check(s.client.Delete(s.context(), "filler"))
 	s.tryJob(`^P4 task\.node_trial`, "snapshot-v3")
 	s.tryJob(`^P4 .*task\.shrink`, "defrag", "--var", "offline=true", "--var", "min_free=0", "--var", "members=demo-etcd-2")
-	s.tryJob(`^P4 .*/task\.move$`, "move-data", "--var", "to=/srv/etcd", "--var", "members=demo-etcd-2")
+	s.tryJob(`^P4 .*/task\.move$`, "move-data", "--var", "to=/var/lib/etcd-moved", "--var", "members=demo-etcd-2")
 }
 
 func TestPlainDataOfUpgrade(t *testing.T) {
 	t.Parallel()
-	s := newMarkedOn(t, sandbox.Options{Members: 1, Etcd: programtest.Etcd(t, "3.6")})
-	newer := programtest.Etcd(t, "3.7")
-	version, err := exec.Command(newer, "--version").Output()
-	s.check(nil, err)
-	s.tryJob(`^P4 .*task\.node_trial`, "upgrade", "--var", "to="+strings.Fields(string(version))[2], "--var", "source="+newer, "--var", "allow_downtime=true")
+	programtest.Etcd(t, "3.7")
+	folder := filepath.Join(t.TempDir(), "releases")
+	versions, err := programtest.LinkReleases(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newMarkedOn(t, sandbox.Options{Members: 1, Debian: true, Etcd: filepath.Join(folder, versions["3.6"], "etcd")})
+	s.tryJob(`^P4 .*task\.node_trial`, "upgrade", "--var", "to="+versions["3.7"], "--var", "source="+folder+"/{version}/etcd", "--var", "allow_downtime=true")
 }
 
 func TestPlainDataOfRecovery(t *testing.T) {

@@ -22,7 +22,7 @@ type Recipient interface {
 // RecipientOf returns the public key of a private one.
 func RecipientOf(key age.Identity) (Recipient, error) {
 	switch key := key.(type) {
-	case *age.X25519Identity: //lint:ignore SA1019 the keys that users have
+	case *age.X25519Identity:
 		return key.Recipient(), nil
 	case *age.HybridIdentity:
 		return key.Recipient(), nil
