@@ -38,6 +38,9 @@ locals {
   clients_use_tls  = anytrue([for u in flatten(cluster.members[*].member.client_urls) : startswith(u, "https:")])
   client_cert_auth = coalesce(var.client_cert_auth, cluster.client_cert_auth, local.clients_use_tls && !local.authenticates)
 
+  # A ca_file in server_tls describes only the listeners with https, so one with http on loopback may stay.
+  excludes_http = coalesce(var.client_cert_auth, local.client_cert_auth && !cluster.client_cert_auth_implied)
+
   as_listed = etcd::require_client_certs({ for h in cluster.members : h.name => h.member }, local.client_cert_auth, null)
 
   # With a source of certificates, the hosts get them: where server_tls says, or else in the directory.
@@ -47,7 +50,7 @@ locals {
   ) }
   first_files = local.members[cluster.members[0].name].server_tls
   needs_tls   = local.installs || local.client_cert_auth
-  missing     = etcd::missing_https(local.members, cluster.scheme, local.needs_tls, local.client_cert_auth)
+  missing     = etcd::missing_https(local.members, cluster.scheme, local.needs_tls, local.excludes_http)
   open_to_all = [for name, m in local.members : name if m.server_tls == null ? true : !m.server_tls.client_cert_auth]
 
   size            = length(cluster.members)
@@ -134,8 +137,9 @@ phase "survey" {
 
   # The plan warns if the cluster would lack credentials, compaction or backups.
   task "etcd_review" "planned_review" {
-    member   = local.members[target.name]
-    settings = cluster.settings[target.name]
+    member        = local.members[target.name]
+    settings      = cluster.settings[target.name]
+    authenticates = local.authenticates
   }
 
   # Installs user, binary, unit and certificates on hosts that lack them, if the inventory allows it.
@@ -312,7 +316,10 @@ phase "prove" {
     }
   }
 
-  task "etcd_review" "review" { on_all = cluster.members }
+  task "etcd_review" "review" {
+    on_all        = cluster.members
+    authenticates = local.authenticates
+  }
 }
 
 include "bootstrap/outputs" {}

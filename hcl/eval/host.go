@@ -93,6 +93,8 @@ var (
 
 		"auth":             cty.Object(map[string]cty.Type{"username": cty.String}),
 		"client_cert_auth": cty.Bool,
+
+		"client_cert_auth_implied": cty.Bool,
 	})
 
 	// RunType is the type of the name run.
@@ -229,6 +231,8 @@ func ClusterValue(c engine.Cluster, hosts []engine.HostSpec) cty.Value {
 
 		"auth":             cty.ObjectVal(map[string]cty.Value{"username": cty.StringVal(c.Auth.Username)}),
 		"client_cert_auth": clientCertAuthValue(c.ClientCerts),
+
+		"client_cert_auth_implied": cty.BoolVal(c.ClientCerts == engine.ClientCertsOnHTTPS),
 	})
 }
 

@@ -2,10 +2,13 @@ package inventory
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/locality"
 )
 
 // This file has what an inventory says about the certificates of clients, and how etcdplay gets one for itself.
@@ -64,26 +67,72 @@ func clientTLSOnHosts(t engine.ServerTLS) engine.TLS {
 	return engine.TLS{OnHosts: true, Host: engine.TLSFiles{CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile}}
 }
 
-// borrowCertificate has etcdplay present the members' certificates if they ask for one, and an inventory with a
-// certificates block does not say so. That is the state after a bootstrap whose edit of the inventory was not accepted.
-func (c *cluster) borrowCertificate(found map[string]engine.Installation) {
-	usual := defaultServerTLS(c.spec)
-	if usual == nil || c.stated.TLS.HasCertificate() {
+// MayBorrowCertificate reports whether Complete may give the cluster a client certificate that the inventory lacks.
+func (inv *Inventory) MayBorrowCertificate(cluster string) bool {
+	c := inv.clusters[cluster]
+	return c.mayBeLockedOut() || (defaultServerTLS(c.spec) != nil && !c.stated.TLS.HasCertificate())
+}
+
+// mayBeLockedOut reports whether the members may ask for a client certificate that the inventory lacks. Either it
+// requires certificates, or it is as it was before bootstrap: the edit that adds the certificate also adds the ID.
+func (c *cluster) mayBeLockedOut() bool {
+	isHTTP := func(u string) bool { return strings.HasPrefix(u, "http:") }
+	if c.stated.Scheme != "https" || c.stated.TLS.HasCertificate() || slices.ContainsFunc(c.spec.Endpoints, isHTTP) {
+		return false
+	}
+	isUnedited := c.stated.ClientCerts == "" && c.stated.ID == ""
+	return c.stated.ClientCerts.Requires() || isUnedited
+}
+
+// borrowCertificate has etcdplay present the members' certificates if they ask for one, and the inventory names none.
+// That is the state after a bootstrap or an enable-tls that was interrupted, or whose edit of the inventory was not
+// accepted. Without a certificates block, the members' CA may not be the one that etcdplay needs, so an inventory that
+// can do without a certificate stays as it is.
+func (inv *Inventory) borrowCertificate(c *cluster) {
+	if c.stated.TLS.HasCertificate() {
 		return
 	}
+	usual := defaultServerTLS(c.spec)
 	for _, name := range c.spec.Members {
-		own := found[name].Member.ServerTLS
+		own := c.found[name].Member.ServerTLS
 		if own == nil || own.CAFile == "" {
 			continue
 		}
+		isLockedOut := c.mayBeLockedOut() && servesEndpoint(inv.hostNamed[name].resolve(c), c.spec.Endpoints)
+		if usual == nil && !isLockedOut {
+			continue
+		}
 		borrowed := engine.TLS{OnHosts: true} // the files are looked for on each host
-		if own.CertFile == usual.CertFile {
+		if shared := cmp.Or(usual, c.serverTLS); shared != nil && own.CertFile == shared.CertFile {
 			borrowed = clientTLSOnHosts(*own)
 		}
 		borrowed.ServerName = c.stated.TLS.ServerName
-		c.stated.TLS = borrowed
+		c.stated.TLS, c.spec.TLS = borrowed, borrowed
 		return
 	}
+}
+
+// servesEndpoint reports whether the member on h itself answers at one of the endpoints. A proxy in front of it may have
+// another CA, and ask for no certificate.
+func servesEndpoint(h engine.HostSpec, endpoints []string) bool {
+	for _, endpoint := range endpoints {
+		to, err := url.Parse(endpoint)
+		if err != nil {
+			continue
+		}
+		isOwnAddress := to.Hostname() == h.Address || slices.Contains(h.Member.ClientURLs, endpoint)
+		for _, listener := range h.Member.ListenClientURLs {
+			at, err := url.Parse(listener)
+			if err != nil || at.Scheme != to.Scheme || at.Port() != to.Port() {
+				continue
+			}
+			isExposed := isWildcard(listener) || !locality.IsOwnName(at.Hostname())
+			if at.Host == to.Host || (isOwnAddress && isExposed) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // correctClientCertRule writes client_cert_auth into the certificates block after a run that has made all members

@@ -82,3 +82,38 @@ func TestCorrectClientCerts(t *testing.T) {
 		}
 	}
 }
+
+// TestBorrowWithoutCertificatesBlock: an inventory that is locked out borrows a certificate, and no other does.
+func TestBorrowWithoutCertificatesBlock(t *testing.T) {
+	const (
+		https, id = "scheme = \"https\"\ntls { ca_file = \"/own-ca\" }\n", "id = \"cdf818194e3a8c32\"\n"
+		direct    = "https://10.0.0.1:2379"
+	)
+	silent, requires := https+serverTLSWith(""), https+serverTLSWith(`ca_file = "/ca"`)
+	named := engine.TLS{OnHosts: true, Host: engine.TLSFiles{CAFile: "/ca", CertFile: "/c", KeyFile: "/k"}}
+	stated := engine.TLS{CAFile: "/own-ca"}
+	for _, c := range []struct {
+		name, blocks, ca, listener string
+		want                       engine.TLS
+	}{
+		{"unedited after bootstrap", silent, "/ca", direct, named},
+		{"without server_tls", https, "/ca", direct, engine.TLS{OnHosts: true}},
+		{"interrupted enable-tls", requires + id, "/ca", "https://0.0.0.0:2379", named},
+		{"the members ask for none", requires, "", direct, stated},
+		{"an existing cluster", silent + id, "/ca", direct, stated},
+		{"opted out", https + serverTLSWith("client_cert_auth = false"), "/ca", direct, stated},
+		{"a load balancer", requires + `endpoints = ["https://lb:2379"]`, "/ca", direct, stated},
+		{"a proxy on the host", requires, "/ca", "https://127.0.0.1:2379", stated},
+		{"a proxy on another port", requires, "/ca", "https://10.0.0.1:12379", stated},
+		{"a client certificate", strings.Replace(requires, `{ ca_file = "/own-ca" }`, "{\ncert_file = \"/a\"\nkey_file = \"/b\"\n}", 1), "/ca", direct, engine.TLS{CertFile: "/a", KeyFile: "/b"}},
+	} {
+		own := engine.MemberSpec{
+			PeerURLs: []string{"https://10.0.0.1:2380"}, ClientURLs: []string{direct}, ListenClientURLs: []string{c.listener},
+			ServerTLS: &engine.ServerTLS{CertFile: "/c", KeyFile: "/k", CAFile: c.ca},
+		}
+		inv := loadBlocks(t, clusterWith(c.blocks))
+		if got := inv.Complete("c", map[string]engine.Installation{"h1": {Member: own}}).Clusters[0].TLS; got != c.want {
+			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}

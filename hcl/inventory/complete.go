@@ -19,6 +19,9 @@ func (inv *Inventory) NeedsHosts(cluster string) bool {
 	if !slices.ContainsFunc(c.spec.Members, func(name string) bool { return inv.hostNamed[name].spec.Connection.Kind != "none" }) {
 		return false
 	}
+	if c.mayBeLockedOut() { // the hosts show whether the members ask for a certificate
+		return true
+	}
 	file := "dropin"
 	if c.spec.Layout == "debian" {
 		file = "env_file"
@@ -64,12 +67,12 @@ func (inv *Inventory) Complete(cluster string, found map[string]engine.Installat
 	if like := found[first]; like.HasMember() && !isUnplaced(inv.hostNamed[first].spec, like.Member.PeerURLs) {
 		c.model = newModel(inv.hostNamed[first].spec, old.spec.Members, found)
 	}
-	c.borrowCertificate(found)
 	c.readFrom(append([]string{first}, old.spec.Members...), found)
 
 	full := *inv
 	full.setEndpoints(&c)
 	full.setSetups(&c)
+	full.borrowCertificate(&c)
 	full.replaceCluster(&c)
 	full.Read = full.describeRead(old, &c)
 	return &full

@@ -63,7 +63,7 @@ func TestDraft(t *testing.T) {
 // TestDraftOfInstalled writes the inventory of a cluster whose hosts were read: it states
 // everything, and no plan has to read it again.
 func TestDraftOfInstalled(t *testing.T) {
-	d := Draft{Name: "c", ID: "beef", User: "core", Identities: []string{"/keys/id"}, TLS: engine.TLS{CAFile: "/ca"}, Found: map[string]engine.Installation{}}
+	d := Draft{Name: "c", ID: "beef", User: "core", Identities: []string{"/keys/id"}, TLS: engine.TLS{CAFile: "/ca", CertFile: "/c", KeyFile: "/k"}, Found: map[string]engine.Installation{}}
 	for name, address := range map[string]string{"node-1": "10.0.0.1", "node-2": "10.0.0.2"} {
 		d.Found["etcd-"+name] = installed(name, address)
 	}

@@ -16,7 +16,7 @@ func Names() []Name {
 		{"local.NAME", "any", "A value from a locals block. It is evaluated where it is used."},
 		{"host.NAME", "host", "A host of the inventory. Write host[\"NAME\"] if the name contains dots."},
 		{"group.NAME", "list(host)", "The hosts of a group of the inventory, in the order given there."},
-		{"cluster", eval.TypeText(eval.ClusterType), "The cluster that the run works on. In a task with a host, and in the locals that it uses, unit, env_file, data_dir, user and group are those of that host. cluster.on has them for each host. auth.username is empty without an auth block. client_cert_auth is null if the inventory says nothing about client certificates."},
+		{"cluster", eval.TypeText(eval.ClusterType), "The cluster that the run works on. In a task with a host, and in the locals that it uses, unit, env_file, data_dir, user and group are those of that host. cluster.on has them for each host. auth.username is empty without an auth block. client_cert_auth is null if the inventory says nothing about client certificates. client_cert_auth_implied is true if only a ca_file in server_tls requires them."},
 		{"localhost", "host", "The machine that runs etcdplay."},
 		{"task.NAME", "object with the results of its type, and status", "The results of an earlier task. If that task has for_each or on_each, a map of results by key or host name. status is \"ok\", \"skipped\" or \"failed\"."},
 		{"each.key, each.value", "string, any", "In a task with for_each: the current element."},

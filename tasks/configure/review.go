@@ -18,7 +18,7 @@ import (
 func reviewType() *engine.Type {
 	return engine.Define(engine.Spec[reviewArgs, reviewResults, reviewResults]{
 		Name: "etcd_review",
-		Doc: "Reads the settings of a member of a new cluster, which gets authentication if the inventory has an auth block. " +
+		Doc: "Reads the settings of a member of a new cluster. " +
 			"It warns if the member accepts writes without credentials or never compacts, or if the inventory has no backup destination. Warnings are a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observeReview, Plan: planReview,
@@ -29,6 +29,8 @@ func reviewType() *engine.Type {
 type reviewArgs struct {
 	Member   *etcd.ViaMember   `play:"member" doc:"The member that etcd_configure is going to write." default:"that of the host's files"`
 	Settings map[string]string `play:"settings" doc:"The settings that etcd_configure is going to write." default:"none"`
+
+	Authenticates bool `play:"authenticates" doc:"Whether the playbook turns authentication on. An auth block in the inventory does not show that." default:"false"`
 }
 
 type reviewResults struct {
@@ -51,7 +53,7 @@ func observeReview(ctx context.Context, l engine.Look, a reviewArgs) (r reviewRe
 		}
 	}
 	maps.Copy(values, wanted.settings())
-	r.Warnings = reviewSettings(values, l.Cluster.Auth.Username != "")
+	r.Warnings = reviewSettings(values, a.Authenticates)
 	if why := c.Unclear(); why != "" && a.Member == nil {
 		r.Warnings = []string{"The settings of " + l.Host.Name() + " are not known. Check credentials and compaction by hand, because " + why + "."}
 	}

@@ -1,5 +1,5 @@
 locals {
-  opt_out = "To admit clients without a certificate, write client_cert_auth = false into the certificates or server_tls block."
+  opt_out = "To admit clients without a certificate, write client_cert_auth = false into the certificates or server_tls block, and remove ca_file from server_tls."
 }
 
 task "assert" "wants_tls" {

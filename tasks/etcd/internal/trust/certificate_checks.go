@@ -185,12 +185,13 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 		return err // later tasks need them to connect to the member
 	}
 	roots := pki.ReadOwn(x.Cluster.TLS.CAFile)
+	var borrowed clientcert.Found
 	if hosts := clientcert.Of(x.Look); hosts != nil {
-		found, err := hosts.Choose(ctx)
-		if err != nil {
+		var err error
+		if borrowed, err = hosts.Choose(ctx); err != nil {
 			return err
 		}
-		roots = &pki.File{Path: found.Files.CAFile, Chain: found.Authorities}
+		roots = &pki.File{Path: borrowed.Files.CAFile, Chain: borrowed.Authorities}
 	}
 	names := pki.SecureURLs(x.args.Member.ClientURLs)
 	if x.Cluster.TLS.ServerName != "" {
@@ -210,11 +211,32 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 		if x.found.Problems == nil {
 			x.found.Warnings = append(x.found.Warnings, pki.Demand{Roles: []string{pki.Gateway}}.Explain(side.Cert.Path, side.Cert.Chain)...)
 		}
-		x.judge(pki.ReadOwn(x.Cluster.TLS.CertFile), pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{
+		asClient := pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{
 			{Role: pki.Client, Name: ca.Path + " (which the member uses for clients)", Authorities: ca.Chain},
-		}})
+		}}
+		x.judge(pki.ReadOwn(x.Cluster.TLS.CertFile), asClient)
+		x.judgeBorrowed(ctx, borrowed, asClient)
 	}
 	return nil
+}
+
+// judgeBorrowed checks the certificate on the hosts that this program presents to the member. That is the one on the
+// member's own host while it is valid, and otherwise chosen.
+func (x *certificateChecker) judgeBorrowed(ctx context.Context, chosen clientcert.Found, asClient pki.Demand) {
+	if chosen.Chain == nil {
+		return
+	}
+	if slices.Contains(x.Cluster.Members, x.Host.Name()) {
+		own, err := clientcert.Of(x.Look).On(ctx, x.Host.Name())
+		if isValid := own.Chain != nil && (pki.Demand{}).Judge(own.Chain) == nil; err == nil && isValid {
+			chosen = own
+		}
+	}
+	for _, text := range asClient.Explain(chosen.Files.CertFile, chosen.Chain) {
+		x.found.addProblem("etcdplay would be locked out, because its client certificate on the hosts is not accepted: %s. "+
+			"Write cert_file and key_file of a client certificate into the tls block. To admit clients without a certificate instead, "+
+			"write client_cert_auth = false into the certificates or server_tls block, and remove ca_file from server_tls", text)
+	}
 }
 
 // checkPeerSide checks the certificate that the member shows other members, and makes a handshake with those that run.

@@ -84,7 +84,7 @@ func openRecorder(ui *console.Console, ref string, t site.Target) (*recorder, er
 	if err != nil {
 		return nil, err
 	}
-	if c := bound.Program.Cluster; c.Certificates != nil && c.Scheme == "https" && !c.TLS.HasCertificate() {
+	if bound.Bound.MayBorrowCertificate(bound.Program.Cluster.Name) {
 		err = bound.ReadHosts(context.Background()) // only they show whether the members ask for a client certificate
 	}
 	bound.Close()
