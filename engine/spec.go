@@ -169,7 +169,7 @@ type Spec[A, S, R any] struct {
 	// Staged lists the copies of the cluster's data that a change may have left on its host, whether it has succeeded,
 	// failed or was killed. s is the state before the change; it may be zero. The engine permanently removes those that
 	// exist, in this order, when the run stops or is aborted. So Staged must leave out what a member uses or has ever used, and
-	// what cannot be made again. If it lists a path that is an argument, a resumed run may repeat the task, and those after it.
+	// give each usable copy its Source. If it lists a path that is an argument, a resumed run may repeat the task, and those after it.
 	Staged func(ctx context.Context, l Look, a A, s S) ([]StagedCopy, error)
 
 	// Remains is for a change that cannot be made twice, such as a rename. When its phase begins again, Remains

@@ -28,6 +28,8 @@ import (
 //   - A run that stops later keeps the copies on which its remaining tasks rely.
 //   - A run that cannot be resumed removes them: at its abort, or when it was rolled back.
 //
+// In each case a copy stays unless what it was made from is seen to exist. A run with such a copy does not go back.
+//
 // A run goes back in its run journal before it removes anything. If the removal is not recorded as complete, a resume
 // completes it first, because a host could otherwise keep half of a copy, or one of an older snapshot.
 
@@ -82,19 +84,30 @@ func (r *runner) discardAtStop(ctx context.Context, cause error) error {
 		return nil
 	}
 	if r.state.WayBack.State == history.WayBackDone {
-		r.warnOfStaged(r.removeStaged(ctx, found, found.ListAtClose(true)), advice.Inline("abort", r.env.Identity.ID))
+		spare, kept := found.Divide(ctx, found.ListAtClose(true))
+		r.warnOfKept(kept, true)
+		r.warnOfStaged(r.removeStaged(ctx, found, spare), advice.Inline("abort", r.env.Identity.ID))
 		return nil
 	}
-	hasGoneBack, err := r.goBackBeforeStaging(found)
-	if err != nil {
-		return err
+	unneeded := found.ListRests()
+	if _, isAllStaging := found.FindStart(); isAllStaging {
+		unneeded = found.Copies
+	}
+	spare, kept := found.Divide(ctx, unneeded)
+	r.warnOfKept(kept, true)
+	hasGoneBack := false
+	if len(kept) == 0 {
+		var err error
+		if hasGoneBack, err = r.goBackBeforeStaging(found); err != nil {
+			return err
+		}
 	}
 	orAbort := advice.Inline("resume", r.env.Identity.ID) + " or " + advice.Inline("abort", r.env.Identity.ID)
 	if !hasGoneBack {
-		r.warnOfStaged(r.removeStaged(ctx, staging.Found{}, found.ListRests()), orAbort)
+		r.warnOfStaged(r.removeStaged(ctx, staging.Found{}, lists.Filter(spare, staging.Copy.IsRest)), orAbort)
 		return nil
 	}
-	if err := r.removeStaged(ctx, found, found.Copies); err != nil {
+	if err := r.removeStaged(ctx, found, spare); err != nil {
 		r.warnOfStaged(err, orAbort)
 		return nil
 	}
@@ -147,7 +160,12 @@ func (r *runner) finishDiscard(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stagedTimeout)
 	defer cancel()
 	found := r.findStaged(ctx)
-	if err := r.removeStaged(ctx, found, found.Copies); err != nil {
+	spare, kept := found.Divide(ctx, found.Copies)
+	if len(kept) > 0 {
+		r.warnOfKept(kept, true)
+		return fmt.Errorf("the run has to stage its copies again, but %w. Make the source available and resume, or abort the run and restore from a kept copy", kept[0].WhyKept)
+	}
+	if err := r.removeStaged(ctx, found, spare); err != nil {
 		return fmt.Errorf("the copies that the run had staged have to be removed before it makes them again: %w", err)
 	}
 	return r.record(history.DiscardedLine{T: "discarded", At: r.env.now()})
@@ -158,20 +176,29 @@ func (r *runner) discardAtAbort(ctx context.Context) (undone []string) {
 	ctx, cancel := context.WithTimeout(ctx, stagedTimeout)
 	defer cancel()
 	found := r.findStaged(ctx)
-	err := r.removeStaged(ctx, found, found.ListAtClose(r.start.Action == next.OnlyClose))
+	spare, kept := found.Divide(ctx, found.ListAtClose(r.start.Action == next.OnlyClose))
+	r.warnOfKept(kept, false)
+	err := r.removeStaged(ctx, found, spare)
 	r.warnOfStaged(err, advice.Inline("purge", r.env.Identity.ID))
-	if first, isAllStaging := found.FindStart(); err == nil && isAllStaging && r.start.Action != next.OnlyClose {
+	if first, isAllStaging := found.FindStart(); err == nil && len(kept) == 0 && isAllStaging && r.start.Action != next.OnlyClose {
 		return lists.Map(r.state.ListDoneSince(first), func(l history.DoneLine) string { return l.Task })
 	}
 	return nil
 }
 
-// noteStagedInPlan adds to the plan of an abort what discardAtAbort would remove now.
+// noteStagedInPlan adds to the plan of an abort what discardAtAbort would remove now, and what it would keep.
 func (r *runner) noteStagedInPlan(ctx context.Context, plan *Plan) {
 	onlyCloses := next.Start(r.state, true, r.outside).Action == next.OnlyClose
-	if copies := r.findStaged(ctx).ListAtClose(onlyCloses); len(copies) > 0 {
+	ctx, cancel := context.WithTimeout(ctx, stagedTimeout)
+	defer cancel()
+	found := r.findStaged(ctx)
+	spare, kept := found.Divide(ctx, found.ListAtClose(onlyCloses))
+	if len(kept) > 0 {
+		plan.Notes = append(plan.Notes, r.describeKept(kept, false))
+	}
+	if len(spare) > 0 {
 		plan.Notes = append(plan.Notes, engine.Diagnostic{
-			Severity: engine.Warning, Summary: "Staged copies are removed", Notes: describeCopies(copies),
+			Severity: engine.Warning, Summary: "Staged copies are removed", Notes: describeCopies(spare),
 			Detail: "The abort permanently removes these copies of the data, which no member has used. Old data of members stays.",
 		})
 	}
@@ -201,6 +228,35 @@ func (r *runner) warnOfStaged(err error, command string) {
 			Detail: "Hosts may still have unencrypted copies of the data that this run has made: " + prose.OneLine(err.Error()) + ". To remove them later, run " + command + ".",
 		})
 	}
+}
+
+func (r *runner) warnOfKept(kept []staging.Copy, staysOpen bool) {
+	if len(kept) > 0 {
+		r.warn(r.describeKept(kept, staysOpen))
+	}
+}
+
+// describeKept names the copies whose source is not seen, and the commands that remove them.
+func (r *runner) describeKept(kept []staging.Copy, staysOpen bool) engine.Diagnostic {
+	d := engine.Diagnostic{
+		Severity: engine.Warning, Summary: "Staged copies are kept",
+		Detail: "These may be the last copies of their data. They are not encrypted. When the cluster is healthy and you no longer need them, run ",
+	}
+	if staysOpen {
+		d.Detail += advice.Inline("abort", r.env.Identity.ID) + " if the run is still open, and then "
+	}
+	d.Detail += advice.Inline("purge", r.env.Identity.ID) + "."
+	var snapshots []string
+	for _, c := range kept {
+		d.Notes = append(d.Notes, c.Host+": "+c.Path+": "+prose.OneLine(c.WhyKept.Error()))
+		if c.IsRollbackData {
+			snapshots = append(snapshots, c.Host+":"+c.Path)
+		}
+	}
+	if len(snapshots) > 0 {
+		d.Detail += " That command keeps the newest snapshot. To remove the snapshot too, run " + advice.Run("purge", "old="+strings.Join(snapshots, ",")) + "."
+	}
+	return d
 }
 
 func groupByHost(copies []staging.Copy) map[string][]string {

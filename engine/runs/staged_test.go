@@ -20,6 +20,7 @@ type stagingBench struct {
 	dir, failingKey string
 	copies          int   // how often the directory was made
 	removalError    error // makes a removal end after the first file
+	sourceError     error // why the source of the copy is not seen
 }
 
 // halfRemovingHost is the host of a stagingBench.
@@ -55,7 +56,8 @@ func newStagingBench(t *testing.T) *stagingBench {
 			return none{}, errors.Join(os.Mkdir(a.Path, 0o700), os.WriteFile(a.Path+"/db", nil, 0o600), os.WriteFile(a.Path+"/marker", nil, 0o600))
 		},
 		Staged: func(_ context.Context, _ engine.Look, a args, _ bool) ([]engine.StagedCopy, error) {
-			return []engine.StagedCopy{{Path: a.Path}}, nil
+			source := &engine.StagedSource{Check: func(context.Context) error { return b.sourceError }}
+			return []engine.StagedCopy{{Path: a.Path, Source: source}}, nil
 		},
 	})
 	b.env.Types, b.env.StateDir = []*engine.Type{stage, b.site.addType(nil)}, b.state
@@ -107,11 +109,34 @@ func TestInterruptedRemovalIsFinished(t *testing.T) {
 	b.finish(2)
 }
 
+func TestRemovalIsNotFinishedWithoutSource(t *testing.T) {
+	b := newStagingBench(t)
+	b.env.Host = func(_ context.Context, spec engine.HostSpec) (conn.Host, error) {
+		host, err := local.Dial(spec.Name)
+		return unrenamingHost{host}, err
+	}
+	b.run(b.Program)
+	b.env.Host = func(_ context.Context, spec engine.HostSpec) (conn.Host, error) { return local.Dial(spec.Name) }
+	b.failingKey, b.sourceError = "", os.ErrNotExist
+	if o := b.resume(b.Program); !errors.Is(o.Err, os.ErrNotExist) {
+		t.Errorf("resume: got %v, want the error of the source", o.Err)
+	}
+	b.wantFiles("db", "marker")
+	b.sourceError = nil
+	b.finish(2)
+}
+
+// unrenamingHost fails at the first step of a removal.
+type unrenamingHost struct{ conn.Host }
+
+func (unrenamingHost) Rename(context.Context, string, string) error { return conn.ErrUnreachable }
+
 func TestStagedStaysForResume(t *testing.T) {
 	for name, change := range map[string]func(*stagingBench){
 		"after another change": func(b *stagingBench) {
 			b.Phases[1].Tasks = append([]*engine.Task{b.add("other", "other")}, b.Phases[1].Tasks...)
 		},
+		"without its source":                func(b *stagingBench) { b.sourceError = conn.ErrUnreachable },
 		"in a finished phase with a rescue": func(b *stagingBench) { b.Phases[0].Rescue = []*engine.Task{b.add("undo", "undo")} },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,10 +14,16 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
+// NamedAfterData is a path that consists of a directory of the member, a dot, and a suffix.
+type NamedAfterData struct{ Dir, Suffix string }
+
+// Path returns the whole path.
+func (n NamedAfterData) Path() string { return n.Dir + "." + n.Suffix }
+
 // ListNamedAfterData returns the paths on a host that have the ID of a run in their name, and are named after the
 // member's data: DATA_DIR.NAME, DATA_DIR/member.NAME and WAL_DIR.NAME. They are listed by the last ID in
 // their name, which is that of the run that has given them the name. Neither directory itself is among them.
-func ListNamedAfterData(ctx context.Context, r conn.Reader, c engine.Cluster) (byRun map[string][]string, err error) {
+func ListNamedAfterData(ctx context.Context, r conn.Reader, c engine.Cluster) (byRun map[string][]NamedAfterData, err error) {
 	dirs, err := listMemberDirs(ctx, r, c)
 	if err != nil {
 		return nil, err
@@ -26,7 +32,7 @@ func ListNamedAfterData(ctx context.Context, r conn.Reader, c engine.Cluster) (b
 	for _, dir := range dirs {
 		stems = lists.AppendNew(lists.AppendNew(stems, dir), path.Join(dir, "member"))
 	}
-	byRun = map[string][]string{}
+	byRun = map[string][]NamedAfterData{}
 	for _, stem := range stems {
 		parent, err := conn.Resolve(ctx, r, path.Dir(stem))
 		var entries []conn.Info
@@ -40,7 +46,7 @@ func ListNamedAfterData(ctx context.Context, r conn.Reader, c engine.Cluster) (b
 			found := path.Join(path.Dir(stem), path.Base(e.Path))
 			ending, isNamedAfter := strings.CutPrefix(found, stem+".")
 			if ids := runInName.FindAllString(ending, -1); isNamedAfter && len(ids) > 0 && !slices.Contains(dirs, found) {
-				byRun[ids[len(ids)-1]] = lists.AppendNew(byRun[ids[len(ids)-1]], found)
+				byRun[ids[len(ids)-1]] = lists.AppendNew(byRun[ids[len(ids)-1]], NamedAfterData{Dir: stem, Suffix: ending})
 			}
 		}
 	}

@@ -129,7 +129,7 @@ func isLeftByKill(ctx context.Context, l engine.Look, p string) bool {
 		return false
 	}
 	named, _ := ListNamedAfterData(ctx, l.Host, l.Cluster)
-	return slices.Contains(named[ids[len(ids)-1]], p)
+	return slices.ContainsFunc(named[ids[len(ids)-1]], func(n NamedAfterData) bool { return n.Path() == p })
 }
 
 // findFinishedRun returns nil unless this machine has the record of the run, which has ended on this cluster.

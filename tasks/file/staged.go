@@ -3,15 +3,18 @@ package file
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
 // listStagedUpload returns what killed transfers have left beside the target, and the target if it is a staged copy.
@@ -21,7 +24,7 @@ func listStagedUpload(ctx context.Context, l engine.Look, a uploadArgs, _ upload
 	}
 	isStaged, err := a.isStaged(ctx, l)
 	if isStaged {
-		staged = append(staged, engine.StagedCopy{Path: a.Path + ".trial.json"}, engine.StagedCopy{Path: a.Path})
+		staged = append(staged, engine.StagedCopy{Path: a.Path + ".trial.json"}, engine.StagedCopy{Path: a.Path, Source: a.asSource(l)})
 	}
 	return staged, err
 }
@@ -37,9 +40,6 @@ func (a uploadArgs) isStaged(ctx context.Context, l engine.Look) (bool, error) {
 	case !slices.Contains(l.Cluster.Members, l.Host.Name()):
 		return false, nil
 	}
-	if hasSource, err := a.hasSource(ctx, l); !hasSource {
-		return false, err
-	}
 	other, err := queryLines(ctx, l.Host, []string{"/bin/sh", "-c", noDatabaseScript, "sh", a.Path})
 	return err == nil && len(other) == 0, err
 }
@@ -48,17 +48,51 @@ func (a uploadArgs) isStaged(ctx context.Context, l engine.Look) (bool, error) {
 const noDatabaseScript = `[ -e "$SANDBOX_ROOT$1" ] || exit 0
 [ "$(od -An -tx1 -j16 -N4 "$SANDBOX_ROOT$1" 2>/dev/null | tr -d ' ')" = edda0ced ] || echo "$1"`
 
-// hasSource reports whether the file could be sent again. What is in the state directory is fetched again.
-func (a uploadArgs) hasSource(ctx context.Context, l engine.Look) (bool, error) {
-	if a.FromHost == nil {
-		_, err := os.Stat(a.From)
-		return err == nil || (l.StateDir != "" && pathstate.IsWithin(a.From, l.StateDir)), nil
+func (a uploadArgs) asSource(l engine.Look) *engine.StagedSource {
+	check := func(ctx context.Context) error { return a.checkSource(ctx, l) }
+	return &engine.StagedSource{Host: plans.ValueOr(a.FromHost, "localhost"), Path: a.From, Check: check}
+}
+
+// checkSource returns an error unless the file to copy is seen to exist, with the content that was sent. For a file
+// that etcdplay itself removes from the state directory, it looks at what that file was made from.
+func (a uploadArgs) checkSource(ctx context.Context, l engine.Look) error {
+	isFetched := l.StateDir != "" && a.FromHost == nil && path.Dir(a.From) == fetchdir.Locate(l.StateDir, "")
+	if !isFetched {
+		return a.checkSourceFile(ctx, l)
 	}
-	r, err := l.At(ctx, *a.FromHost)
+	for _, host := range l.Cluster.Members {
+		if strings.HasPrefix(path.Base(a.From), l.RunID+fetchdir.SalvageEnding(l.Cluster.Name, host)) {
+			return checkSalvaged(ctx, l, host)
+		}
+	}
+	return backup.CheckOrigin(ctx, l, a.From)
+}
+
+func (a uploadArgs) checkSourceFile(ctx context.Context, l engine.Look) error {
+	sum, _, err := a.readSourceSum(ctx, l)
+	isOfMember := a.FromHost != nil && pathstate.IsWithin(a.From, l.Cluster.On(*a.FromHost).DataDir) // etcd goes on writing it
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("its source, %s, is gone", a.describeSource())
+	case err != nil:
+		return fmt.Errorf("its source, %s, cannot be read: %w", a.describeSource(), err)
+	case a.SHA256 != nil && *a.SHA256 != sum && !isOfMember:
+		return fmt.Errorf("its source, %s, has changed", a.describeSource())
+	}
+	return nil
+}
+
+// checkSalvaged returns an error unless a host is seen to have a member's data still.
+func checkSalvaged(ctx context.Context, l engine.Look, host string) error {
+	dir := path.Join(l.Cluster.On(host).DataDir, "member")
+	r, err := l.At(ctx, host)
+	if err == nil {
+		_, err = r.Stat(ctx, dir)
+	}
 	if err != nil {
-		return false, err
+		return fmt.Errorf("it was salvaged from %s on %s, which cannot be read: %w", dir, host, err)
 	}
-	return pathstate.Exists(ctx, r, a.From)
+	return nil
 }
 
 // isTemporary reports whether a file has a name under which conn.Host.WriteFile writes.

@@ -2,7 +2,6 @@ package salvage
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,8 +53,7 @@ func observeTask(ctx context.Context, l engine.Look, a taskArgs) (Report, error)
 	if a.Host == "" {
 		return Report{}, errors.New("host is empty. Name the host of a member")
 	}
-	host := sha256.Sum256([]byte(l.Cluster.Name + "\n" + a.Host))
-	stem, err := fetchdir.Claim(l, fmt.Sprintf(".salvage-%x", host[:4]))
+	stem, err := fetchdir.Claim(l, fetchdir.SalvageEnding(l.Cluster.Name, a.Host))
 	if err != nil {
 		return Report{}, err
 	}

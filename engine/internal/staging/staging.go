@@ -44,6 +44,8 @@ type Copy struct {
 	isDir bool
 	// isRest says that no argument of its task names it or any other copy, so that no later task relies on it.
 	isRest bool
+	// WhyKept is set by Found.Divide: the source is not seen.
+	WhyKept error
 }
 
 // Found is what the hosts have of a run.
@@ -193,6 +195,7 @@ func (f Found) ListAtClose(hasChanged bool) []Copy {
 }
 
 // ListRests returns the copies that a run can do without although it does not go back.
-func (f Found) ListRests() []Copy {
-	return lists.Filter(f.Copies, func(c Copy) bool { return c.isRest && !c.IsRollbackData })
-}
+func (f Found) ListRests() []Copy { return lists.Filter(f.Copies, Copy.IsRest) }
+
+// IsRest reports whether the copy is among Found.ListRests.
+func (c Copy) IsRest() bool { return c.isRest && !c.IsRollbackData }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/file"
 )
 
 // Search finds what runs have left on the hosts of one cluster, beyond the results of their tasks. A killed task has
@@ -23,7 +25,7 @@ import (
 type Search struct {
 	// ListNamed returns the paths on a host that are named after its member's data, by the ID in their name. The error
 	// is ErrNoHost if the inventory does not have the host.
-	ListNamed func(ctx context.Context, host string) (map[string][]string, error)
+	ListNamed func(ctx context.Context, host string) (map[string][]file.NamedAfterData, error)
 	// ListStaged returns the staged copies of an aborted run, by host.
 	ListStaged func(ctx context.Context, id string) (map[string][]string, error)
 
@@ -31,7 +33,7 @@ type Search struct {
 }
 
 type listing struct {
-	byRun map[string][]string
+	byRun map[string][]file.NamedAfterData
 	err   error
 }
 
@@ -57,8 +59,8 @@ func (s *Search) Complete(ctx context.Context, r *Run, further ...string) error 
 		staged, err := s.ListStaged(ctx, r.ID)
 		errs = append(errs, err)
 		for _, host := range slices.Sorted(maps.Keys(staged)) {
-			for _, file := range staged[host] {
-				r.addFound(&Leftover{Host: host, Path: file, IsStaged: true})
+			for _, p := range staged[host] {
+				r.addFound(&Leftover{Host: host, Path: p, IsStaged: true})
 			}
 		}
 	}
@@ -67,8 +69,8 @@ func (s *Search) Complete(ctx context.Context, r *Run, further ...string) error 
 		if err != nil && !errors.Is(err, ErrNoHost) {
 			errs = append(errs, fmt.Errorf("%s: %w", host, err))
 		}
-		for _, file := range lists.Filter(named[r.ID], r.hasNamed) {
-			r.addFound(&Leftover{Host: host, Path: file})
+		for _, n := range lists.Filter(named[r.ID], r.hasNamed) {
+			r.addFound(&Leftover{Host: host, Path: n.Path()})
 		}
 	}
 	err := errors.Join(errs...)
@@ -76,7 +78,7 @@ func (s *Search) Complete(ctx context.Context, r *Run, further ...string) error 
 	return err
 }
 
-func (s *Search) listHost(ctx context.Context, host string) (map[string][]string, error) {
+func (s *Search) listHost(ctx context.Context, host string) (map[string][]file.NamedAfterData, error) {
 	l, isListed := s.listings[host]
 	if !isListed {
 		l.byRun, l.err = s.ListNamed(ctx, host)
@@ -96,20 +98,33 @@ func (r *Run) addFound(found *Leftover) {
 	}
 }
 
-// ownEnding matches what shipped task types and playbooks append to the ID in a name.
-var ownEnding = lazyregexp.New(`^(\.db)?(\.trial)?(\.json)?$|^\.[0-9]+$|^-[0-9a-f]{8}$`)
+// These match the whole suffixes that shipped task types and playbooks use. The run's ID is replaced by a slash, which
+// no name has.
+var (
+	ownSuffix = lazyregexp.New(`^(?:` + strings.Join([]string{
+		`(?:before|before-start|originals|package|removed|replaced|restored|stray|undone)-/`,
+		`undone-[0-9]{8}T[0-9]{6}Z-[0-9a-f]+-by-/`,
+		`(?:restore-point|undone-settings)-/\.json`,
+		`snapshot-/\.db(?:\.json|\.trial\.json)?`,
+		`half-made-/-[0-9a-f]{8}`,
+		`(?:.*\.)?etcdplay\./\.(?:new|new\.all|part|trial|removing)`,
+	}, "|") + `)$`)
+	// ownMemberSuffix has those of move-data, which follow only DATA_DIR/member.
+	ownMemberSuffix = lazyregexp.New(`^(?:copy-/|moved-/(?:\.[0-9]+)?)$`)
+)
 
-// hasNamed reports whether the run has given a file its name. A copy that somebody has made to keep it, such as
-// etcd.before-ID.keep, has an ending that the run does not know.
-func (r *Run) hasNamed(file string) bool {
-	name := path.Base(file)
-	_, ending, _ := strings.CutLast(name, r.ID)
-	if ownEnding.MatchString(ending) || strings.Contains(name, ".etcdplay."+r.ID+".") {
+// hasNamed reports whether the run has given a file its name: etcdplay uses that name, or the run journal has it. A copy
+// that somebody has made, such as etcd.keep-ID or etcd.before-ID.1, has neither.
+func (r *Run) hasNamed(n file.NamedAfterData) bool {
+	suffix := strings.ReplaceAll(n.Suffix, r.ID, "/")
+	if ownSuffix.MatchString(suffix) || (path.Base(n.Dir) == "member" && ownMemberSuffix.MatchString(suffix)) {
 		return true
 	}
 	if r.dir == "" {
 		return false
 	}
+	const border = `[^\w.+~@-]` // the name must not be a part of a longer one
+	name, err := regexp.Compile(border + regexp.QuoteMeta(path.Base(n.Path())) + border)
 	lines, _ := journal.Read(r.dir) // without them, the file stays
-	return slices.ContainsFunc(lines, func(line json.RawMessage) bool { return bytes.Contains(line, []byte(name)) })
+	return err == nil && slices.ContainsFunc(lines, func(line json.RawMessage) bool { return name.Match(line) })
 }

@@ -11,7 +11,9 @@
 package fetchdir
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -30,6 +32,12 @@ const (
 	encryptedEnding = ".age"
 	lockEnding      = ".lock"
 )
+
+// SalvageEnding follows the run's ID in the names of the files that a run has salvaged from a host.
+func SalvageEnding(cluster, host string) string {
+	sum := sha256.Sum256([]byte(cluster + "\n" + host))
+	return fmt.Sprintf(".salvage-%x", sum[:4])
+}
 
 // Locate returns the path of a file in the directory; with "", that of the directory.
 func Locate(stateDir, name string) string { return filepath.Join(stateDir, "fetched", name) }

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -33,8 +34,14 @@ func listStaged(ctx context.Context, l engine.Look, a restoreArgs, _ restoreStat
 	if isUnused && isApart {
 		paths = append(paths, log)
 	}
-	for _, p := range paths {
-		staged = append(staged, engine.StagedCopy{Path: p})
+	source := &engine.StagedSource{Host: l.Host.Name(), Path: a.Snapshot, Check: func(ctx context.Context) error {
+		if _, err := l.Host.Stat(ctx, a.Snapshot); err != nil {
+			return fmt.Errorf("its source, %s on %s, cannot be read: %w", a.Snapshot, l.Host.Name(), err)
+		}
+		return nil
+	}}
+	for _, p := range paths { // a temporary directory may have consumed the snapshot
+		staged = append(staged, engine.StagedCopy{Path: p, Source: source})
 	}
 	return staged, nil
 }

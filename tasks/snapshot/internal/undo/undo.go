@@ -217,7 +217,10 @@ func verifyUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoResults) e
 func listNeverUsed(ctx context.Context, l engine.Look, _ undoArgs, s undoState) (staged []engine.StagedCopy, err error) {
 	for _, rename := range slices.Backward(s.Renames) {
 		if strings.HasSuffix(rename[0], ".restored-"+l.RunID) {
-			staged = append(staged, engine.StagedCopy{Path: rename[1]})
+			source := &engine.StagedSource{Host: l.Host.Name(), Path: rename[0], Check: func(context.Context) error {
+				return fmt.Errorf("it is not known what %s was restored from", rename[0]) // unless the run has staged it
+			}}
+			staged = append(staged, engine.StagedCopy{Path: rename[1], Source: source})
 		}
 	}
 	if len(staged) == 0 {

@@ -204,7 +204,7 @@ func purgeFromHosts(ctx context.Context, ui *console.Console, op *operation.Bind
 // newSearch lets package retention search the hosts of a cluster.
 func newSearch(op *operation.Binding) *retention.Search {
 	return &retention.Search{
-		ListNamed: func(ctx context.Context, name string) (map[string][]string, error) {
+		ListNamed: func(ctx context.Context, name string) (map[string][]file.NamedAfterData, error) {
 			host, err := connectorOf(op)(ctx, name)
 			if err != nil {
 				return nil, err
