@@ -34,7 +34,7 @@ func Upload() *engine.Type {
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
 			"The file is read once for all hosts that get it at the same time, and over SSH it is compressed if that is faster. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
 			"A file that etcd reads at startup is validated first, and the old file is kept. " +
-			"A copy with the run's ID in its name is a staged copy if it is named after the data directory, or is an etcd database on the host of a member: abort removes it.",
+			"A copy with the run's ID in its name is a staged copy if it is named after the data directory, or is an etcd database on the host of a member: abort removes it if its source still exists.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
 		Observe: observeUpload, Plan: plans.Saying("copy a file", planUpload), Guard: guardUpload, Apply: applyUpload,
@@ -79,7 +79,7 @@ func (s uploadState) matches(a uploadArgs) bool {
 func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadState, err error) {
 	l.Say("reading %s", a.From)
 	s.Want, s.Bytes, err = a.readSourceSum(ctx, l)
-	if a.isSourceGone(err) {
+	if errors.Is(err, fs.ErrNotExist) && a.SHA256 != nil { // such as a backup that a resume could not fetch again
 		if sent, err := observeWithoutSource(ctx, l, a); err == nil && sent.matches(a) {
 			return sent, nil
 		}
@@ -323,7 +323,7 @@ func openAt(file string, offset int64) (io.ReadCloser, error) {
 // settleUpload relies on WriteFile writing the whole file or nothing.
 func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploadState) (engine.Settlement, uploadResults, error) {
 	now, err := observeUpload(ctx, l, a)
-	if a.isSourceGone(err) {
+	if err != nil && a.SHA256 != nil { // the source may be gone or changed, and does not matter here
 		now, err = observeWithoutSource(ctx, l, a)
 	}
 	r := uploadResults{Changed: true, Path: a.Path, SHA256: now.Want}
@@ -336,12 +336,6 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil
-}
-
-// isSourceGone reports whether only the expected checksum is left of the file to copy, as of a backup that a resume or an
-// abort has not fetched again. err is that of reading the file.
-func (a uploadArgs) isSourceGone(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) && a.SHA256 != nil
 }
 
 // observeWithoutSource compares the file on the host with the expected checksum alone.
