@@ -18,15 +18,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rebuild"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // TestMain lets this binary build snapshots, as etcdplay does.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == onhost.Command {
-		os.Exit(onhost.Serve(context.Background(), snapshot.Verbs(), os.Args[2:], os.Stdin, os.Stdout, os.Stderr))
+		os.Exit(onhost.Serve(context.Background(), []onhost.Verb{onhost.Define(rebuild.Verb, rebuild.Build)}, os.Args[2:], os.Stdin, os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())
 }
