@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,7 +13,13 @@ import (
 // supervisor.EtcdRunner.
 func (s *Sandbox) writeEtcdRunner() error {
 	programs := filepath.Join(s.Dir, supervisor.ProgramsDir)
-	text := strings.NewReplacer("@BOX@", ShellQuote(s.Dir), "@PROGRAMS@", ShellQuote(programs), "@FIRST@", firstStartDir).Replace(runnerText)
+	var hosts strings.Builder
+	for _, h := range s.meta.Hosts {
+		fmt.Fprintf(&hosts, "    %s) set -- %s %d %d ;;\n", ShellQuote(h.Name), h.Address, h.ClientPort, h.PeerPort)
+	}
+	text := strings.NewReplacer(
+		"@BOX@", ShellQuote(s.Dir), "@PROGRAMS@", ShellQuote(programs), "@FIRST@", firstStartDir, "@HOSTS@\n", hosts.String(),
+	).Replace(runnerText)
 	runner := filepath.Join(s.Dir, supervisor.EtcdRunner)
 	if err := os.WriteFile(runner, []byte(text), 0o755); err != nil {
 		return err
@@ -57,12 +64,32 @@ keyed() {
   esac
 }
 
+# narrow copies its input, with the host's own address and ports in the place of all addresses, which here would be those
+# of every host. Whoever reads the process can tell from the spelling what the settings say. It changes only the lines
+# that match $1.
+narrow() {
+  lines=$1
+  case ${SANDBOX_ROOT##*/} in
+@HOSTS@
+  esac
+  sed -E "/$lines/ {
+    s#://(0\.0\.0\.0|\[::\]):2379\b#://\1:$2#g; s#://(0\.0\.0\.0|\[::\]):2380\b#://\1:$3#g
+    s#://0\.0\.0\.0:#://[::ffff:$1]:#g; s#://\[::\]:#://[0::ffff:$1]:#g
+  }"
+}
+
+has_wildcard() { case $1 in *://0.0.0.0:* | *'://[::]:'*) ;; *) false ;; esac; }
+
 # copied prints the path of a copy of a configuration file, whose own paths are below the root directory, too.
 # It is in no host's directory: whoever reads the host finds only the original.
 copied() {
   case $1 in "$box"/configuration-of-*) printf %s "$1"; return ;; esac
   copy=$box/configuration-of-${SANDBOX_ROOT##*/}.yml
   sed -E "s#^([[:space:]]*[a-z-]+-(dir|file): *[\"']?)/#\1$root/#; $keys" "$(mapped "$1")" >"$copy"
+  if has_wildcard "$(cat "$copy")"; then
+    narrowed=$(narrow 'listen-[a-z-]*urls' <"$copy")
+    printf '%s\n' "$narrowed" >"$copy"
+  fi
   if [ -f "$first" ]; then
     sed -i -E "/^[\"']?(initial-cluster(-state|-token)?|discovery[a-z-]*)[\"']?:/d" "$copy"
     printf "\ninitial-cluster: '%s'\ninitial-cluster-token: '%s'\ninitial-cluster-state: new\n" "$initial_cluster" "$token" >>"$copy"
@@ -83,6 +110,10 @@ for name in DATA_DIR WAL_DIR CERT_FILE KEY_FILE TRUSTED_CA_FILE PEER_CERT_FILE P
   eval "value=\${ETCD_$name:-}"
   case $value in /*) export "ETCD_$name=$(mapped "$value")" ;; esac
 done
+for name in PEER CLIENT CLIENT_HTTP METRICS; do
+  eval "value=\${ETCD_LISTEN_${name}_URLS:-}"
+  if has_wildcard "$value"; then export "ETCD_LISTEN_${name}_URLS=$(printf %s "$value" | narrow .)"; fi
+done
 [ -z "$ETCD_AUTH_TOKEN" ] || ETCD_AUTH_TOKEN=$(keyed "$ETCD_AUTH_TOKEN")
 [ -z "$ETCD_CONFIG_FILE" ] || ETCD_CONFIG_FILE=$(copied "$ETCD_CONFIG_FILE")
 
@@ -98,6 +129,7 @@ for arg do
   fi
   case $previous$arg in
     --config-file=/* | -config-file=/*) arg=${arg%%=*}=$(copied "${arg#*=}") ;;
+    -*listen-*-urls=* | 'listen '*) if has_wildcard "$arg"; then arg=$(printf %s "$arg" | narrow .); fi ;;
     *jwt,*-key=/*) arg=$(keyed "$arg") ;;
     --data-dir=/* | -data-dir=/* | --wal-dir=/* | -wal-dir=/* | -*-file=/* | \
       -*-cacert=/* | -*-cert=/* | -*-key=/*) arg=${arg%%=*}=$(mapped "${arg#*=}") ;;
@@ -107,6 +139,7 @@ for arg do
   case $arg in
     --config-file | -config-file) previous='config ' ;;
     --data-dir | -data-dir | --wal-dir | -wal-dir | -*-file | -*-cacert | -*-cert | -*-key) previous='dir ' ;;
+    -*listen-*-urls) previous='listen ' ;;
     *) previous= ;;
   esac
   set -- "$@" "$arg"

@@ -38,12 +38,30 @@ func parseHost(printed string) Host {
 		for _, root := range host["root"] { // a sandbox puts it before paths, also within values
 			part = strings.NewReplacer(root+"/", "/", root, "/").Replace(part)
 		}
+		if h.Sandbox {
+			part = restoreWildcards(part)
+		}
 		if p, ok := parseProcess(host, parseObservation("process "+part)); ok {
 			h.Processes = append(h.Processes, p)
 		}
 	}
 	slices.SortFunc(h.Processes, func(a, b Process) int { return a.PID - b.PID })
 	return h
+}
+
+// A sandbox lets etcd listen on the address of its host in the place of 0.0.0.0 and [::], and spells that address in
+// these ways. It may also have moved etcd's usual ports by a multiple of 10000.
+var sandboxWildcard = lazyregexp.New(`://\[(0?)::ffff:127[0-9.]+\]:(?:[1-4](2379|2380)\b)?`)
+
+// restoreWildcards returns a text with the URLs as the settings of a sandbox's host have them.
+func restoreWildcards(text string) string {
+	return sandboxWildcard.ReplaceAllStringFunc(text, func(mapped string) string {
+		found := sandboxWildcard.FindStringSubmatch(mapped)
+		if found[1] != "" {
+			return "://[::]:" + found[2]
+		}
+		return "://0.0.0.0:" + found[2]
+	})
 }
 
 // etcdName matches the names under which etcd is installed, such as etcd3 and etcd-v3.5.9.

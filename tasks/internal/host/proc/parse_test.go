@@ -13,3 +13,15 @@ func TestBuiltInEtcd(t *testing.T) {
 		t.Errorf("got %+v, want %q", h.Processes, want)
 	}
 }
+
+func TestWildcardsOfASandbox(t *testing.T) {
+	for mapped, want := range map[string]string{
+		"http://[::ffff:127.9.9.2]:2380":                       "http://0.0.0.0:2380",
+		"http://[::ffff:127.9.9.2]:12379":                      "http://0.0.0.0:2379",
+		"https://[0::ffff:127.9.9.2]:4001,http://127.9.9.2:80": "https://[::]:4001,http://127.9.9.2:80",
+	} {
+		if got := restoreWildcards(mapped); got != want {
+			t.Errorf("%s: got %s, want %s", mapped, got, want)
+		}
+	}
+}
