@@ -33,15 +33,24 @@ type Deed struct {
 	Undoes        bool   // RestoresData: it undoes an earlier restore
 	Enables       bool   // SwitchesAuth
 
+	// File is the file that the task writes whole from its argument content, or removes if that is null; "" if there is
+	// none, or its path is not known. A start probe writes the file too, with the arguments mode, owner and group if the type
+	// has them. In a plan, Check, Observe and Guard may get a draft as the content: see UnknownText.
+	File string
+
 	// IsEmpty says that the task only stands for a change that a site may supply, such as a file without content.
 	IsEmpty bool
 }
+
+// UnknownText stands in the draft of a file for each value that is known only during the run. It is one word that needs
+// no quotes. Alone in its line, it may stand for any number of lines.
+const UnknownText = "etcdplay_not_known_yet"
 
 // Edit is a change of a member's settings.
 type Edit struct {
 	Settings []string // the names of flags, without those that the next fields imply
 	// SetsMember says that it writes the member's name and URLs. A start probe repeats such an edit with
-	// etcd_configure, and so needs the arguments of that type.
+	// etcd_configure, and so needs the arguments of that type. In a plan, Observe and Plan may get drafts of these.
 	SetsMember   bool
 	Bootstraps   bool // for a member of a new cluster
 	Moves        bool // to other addresses

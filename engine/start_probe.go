@@ -12,7 +12,8 @@ type Step struct {
 	Type, Host string
 	Purpose    Purpose         // of the type
 	Deed       Deed            // in a plan
-	Args       cty.Value       // in a plan, perhaps partly unknown; cty.NilVal in a run, and for a task that is done
+	Args       cty.Value       // in a plan, perhaps partly unknown or a draft; cty.NilVal in a run, and for a task that is done
+	Sensitive  []string        // in a plan: the names of the arguments that have a sensitive value
 	Results    cty.Value       // in a run, once the task is done; else cty.NilVal
 	State      json.RawMessage // in a run: what the task observed before its change; nil if it had nothing to change
 	Idle       bool            // in a plan: the state is as wanted already
@@ -22,8 +23,11 @@ type Step struct {
 // StartProbe is a trial start of etcd on the host of a new member, before the old member is removed.
 type StartProbe struct {
 	Host   string // "" means that no probe is needed
-	Edit   Step   // the task that is going to configure the new member
+	Edits  []Step // the tasks that are going to write the files of the new member, in their order
 	WhyNot string // why no safe probe exists; "" if one does
+
+	// Deprecated: etcdplay does not use it. See Edits.
+	Edit Step
 }
 
 // StartProber plans and makes start probes. It belongs to the run and not to a task, so that no playbook can forget it.

@@ -249,6 +249,9 @@ func (ds *differences) compareStep(then, now *Step) {
 		return
 	}
 	ds.compareAttributes(then.Address+": result ", then.Results, now.Results, incidentalResults...)
+	if len(then.Diffs) == 0 && !decoded(then.Args).IsWhollyKnown() {
+		return // the saved plan has left the files open, and now there may be drafts of them
+	}
 	before, after := byKey(then.Diffs, now.Diffs, func(d Diff) string { return d.Path })
 	for _, path := range unionOf(before, after) {
 		a, b := before[path], after[path]

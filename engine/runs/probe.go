@@ -29,6 +29,9 @@ func (x *taskRun) findProbe(ctx context.Context) error {
 		return fmt.Errorf("planning the rest of the run, to probe the start of a new member: %w", err)
 	}
 	probe := planner.ProbeBefore(e)
+	if planned := x.planned[x.address]; planned != nil && planner.HasProvisionalProbe(planned) && probe.WhyNot != "" {
+		x.warn(planner.WarnOfNoProbe(probe))
+	}
 	if probe.Host == "" || probe.WhyNot != "" {
 		return nil
 	}
@@ -45,9 +48,9 @@ func (x *taskRun) removesMember() bool {
 }
 
 // findEntry returns the task's entry in the plan. A resumed run has no plan, and a plan lacks the rounds of a loop
-// whose list it did not know. Then the rest of the run is planned now.
+// whose list it did not know, and the values that a template gets from earlier tasks. Then the rest of the run is planned now.
 func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
-	if e := x.planned[x.address]; e != nil {
+	if e := x.planned[x.address]; e != nil && !planner.HasProvisionalProbe(e) {
 		return e, nil
 	}
 	copied, err := history.Replay(readState(x.runner, (*history.State).Lines)) // the plan adds lines of its own

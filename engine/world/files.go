@@ -19,6 +19,7 @@ type Files struct {
 type entry struct {
 	state   FileState
 	content []byte // of a File whose content is known
+	draft   []byte // of a File whose content is known in part
 	origin  string // of a Moved tree: its path on the real host
 	present bool   // of an Opaque path: it exists
 }
@@ -48,6 +49,19 @@ func (h *Host) ensureFiles() *Files {
 // known only during the run.
 func (h *Host) Write(path string, content []byte) {
 	h.ensureFiles().entries[path] = entry{state: File, content: content}
+}
+
+// WriteDraft is Write for content that is known only during the run, and of which the plan has a draft.
+func (h *Host) WriteDraft(path string, draft []byte) {
+	h.ensureFiles().entries[path] = entry{state: File, draft: draft}
+}
+
+// Draft returns that of WriteDraft; nil if the path has none, or was changed since.
+func (h *Host) Draft(path string) []byte {
+	if h == nil || h.Files == nil {
+		return nil
+	}
+	return h.Files.entries[path].draft
 }
 
 // Mkdir records that a task creates an empty directory at path, unless the plan

@@ -24,7 +24,10 @@ func Write() *engine.Type {
 	return engine.Define(engine.Spec[writeArgs, writeState, writeResults]{
 		Name: "file",
 		DeedOf: func(a writeArgs, unknown map[string]bool) engine.Deed {
-			return engine.Deed{IsEmpty: a.Content == nil && !unknown["content"]}
+			if a.Content == nil && !unknown["content"] {
+				return engine.Deed{IsEmpty: true}
+			}
+			return engine.Deed{File: a.Path}
 		},
 		Doc: "Makes sure that a file exists with the given content. The file is replaced atomically, and its directory must " +
 			"exist. The environment file of a member (env_file in the inventory) is first compared with the member list, and " +
@@ -72,7 +75,7 @@ type writeState struct {
 
 func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (writeState, error) {
 	st, err := observeContent(ctx, l, a)
-	if err == nil && a.Content != nil && !st.matches(a) {
+	if err == nil && a.Content != nil && !st.matches(a) && !plans.HasUnknownText(*a.Content) { // the run validates the real content
 		st.start, err = observeStartFile(ctx, l, a.Path, func() ([]byte, error) { return []byte(*a.Content), nil })
 		startfile.Expect(l, a.Path, []byte(*a.Content))
 	}
@@ -209,6 +212,9 @@ func guardWrite(host string, a writeArgs, st writeState, w *world.World) (v worl
 	}
 	vars := etcdunit.Variables(plans.ValueOr(a.Content, ""))
 	name, initial, state := vars["ETCD_NAME"], vars["ETCD_INITIAL_CLUSTER"], vars["ETCD_INITIAL_CLUSTER_STATE"]
+	if plans.HasUnknownText(name + initial + state) {
+		return v
+	}
 	if initial != "" && state == "existing" && w.Cluster.Known {
 		v.Checks = append(v.Checks, w.Cluster.MayJoin(name, initial, state).Checks...)
 	}

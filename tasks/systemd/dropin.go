@@ -21,10 +21,7 @@ import (
 // Dropin writes or removes a drop-in of a unit.
 func Dropin() *engine.Type {
 	return engine.Define(engine.Spec[dropinArgs, dropinState, dropinResults]{
-		Name: "systemd_dropin", Purpose: engine.WritesDropin,
-		DeedOf: func(a dropinArgs, unknown map[string]bool) engine.Deed {
-			return engine.Deed{Unit: a.Unit, IsVague: unknown["unit"], IsEmpty: a.Content == nil && !unknown["content"] && plans.ValueOr(a.State, "") != "absent"}
-		},
+		Name: "systemd_dropin", Purpose: engine.WritesDropin, DeedOf: dropinArgs.deed,
 		Doc: "Writes or removes a drop-in of a unit, reloads systemd, and checks that the drop-in takes effect and no later " +
 			"one overrides it. The unit itself is not restarted. If it is masked, systemd reads the drop-in once it is " +
 			"unmasked. A drop-in that configures a member of the cluster is first compared with the member list.",
@@ -43,6 +40,15 @@ type dropinArgs struct {
 	Content *string `play:"content" doc:"The file's content; required unless state is absent. With null and state = \"present\", the file is left as it is: for playbooks in which a site may set the content." default:"none"`
 	State   *string `play:"state" enum:"present absent" doc:"Whether the drop-in should exist." default:"present"`
 	Runtime bool    `play:"runtime" doc:"Write it to /run, which is cleared at the next boot, instead of /etc." default:"false"`
+}
+
+func (a dropinArgs) deed(unknown map[string]bool) engine.Deed {
+	d := engine.Deed{Unit: a.Unit, IsVague: unknown["unit"], IsEmpty: a.keeps() && !unknown["content"]}
+	lacksPath := unknown["unit"] || unknown["name"] || unknown["runtime"]
+	if !d.IsEmpty && !lacksPath && !unknown["state"] {
+		d.File = a.path()
+	}
+	return d
 }
 
 func (a dropinArgs) absent() bool { return a.State != nil && *a.State == "absent" }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -36,6 +37,7 @@ func (s *dropinState) readMember(ctx context.Context, l engine.Look, a dropinArg
 		s.Member = new(membershipOf(c.Start()))
 		s.Member.Name = c.Start().Effective("name") // only all files together show that it is not set
 		s.Obstacles, err = c.Start().FindObstacles(ctx, l.Host)
+		s.Obstacles = slices.DeleteFunc(s.Obstacles, plans.HasUnknownText)
 	}
 	return plans.IgnoreImagined(err)
 }
@@ -81,7 +83,7 @@ func (noFiles) ReadDir(context.Context, string) ([]conn.Info, error) { return ni
 // check compares a member's settings with the member list: Q16 for a member that joins, Q17
 // for any.
 func (m membership) check(c *world.Cluster) (checks []world.Check) {
-	if m == (membership{}) {
+	if m == (membership{}) || plans.HasUnknownText(m.Name+m.InitialCluster+m.State) {
 		return nil
 	}
 	if m.InitialCluster != "" && m.State == "existing" && c.Known {

@@ -183,12 +183,15 @@ type Entry struct {
 	loss      engine.Loss
 	hooks     hookMoment
 	probe     engine.StartProbe
+	drafted   cty.Value // Args with drafts; see draftArguments
 	managed   []managedFile
 	templates []templateUse
 
 	lacksBudget  bool // a change before or after which the model does not know the budget
 	lacksTarget  bool // see planWalk.lacksTarget
 	hidesMembers bool // it may add or remove members that the model cannot identify
+
+	probeIsProvisional bool // see HasProvisionalProbe
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

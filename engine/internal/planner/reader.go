@@ -23,18 +23,22 @@ type planReader struct {
 	// inDoubt says that some of these are perhaps not made. without has the others; it may be nil.
 	inDoubt bool
 	without *world.Host
+	// readsDrafts says that a file whose content is not known yet has that of its draft.
+	readsDrafts bool
 }
 
 // lookUp returns what the plan does to a path. It is not known if it depends on a change that is
 // perhaps not made.
 func (r planReader) lookUp(path string) (world.FileState, string, []byte) {
 	state, origin, content := r.host.Look(path)
-	if !r.inDoubt {
-		return state, origin, content
+	if r.inDoubt {
+		s, o, c := r.without.Look(path)
+		if s != state || o != origin || (c == nil) != (content == nil) || !bytes.Equal(c, content) {
+			return world.Opaque, "", nil
+		}
 	}
-	s, o, c := r.without.Look(path)
-	if s != state || o != origin || (c == nil) != (content == nil) || !bytes.Equal(c, content) {
-		return world.Opaque, "", nil
+	if r.readsDrafts && state == world.File && content == nil {
+		content = r.host.Draft(path)
 	}
 	return state, origin, content
 }

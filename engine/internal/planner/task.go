@@ -70,6 +70,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if err := w.planNeighbours(ctx, t, e, args, planned); err != nil {
 			return cty.NilVal, err
 		}
+		if err := w.planDraft(ctx, t, e, s); err != nil {
+			return cty.NilVal, err
+		}
 		if err := w.planGuard(ctx, t, e, args, state); err != nil {
 			return cty.NilVal, err
 		}
@@ -100,6 +103,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 				model.Host(e.Host).MarkRewritten(rewrites)
 			}
 			t.Type.Advance(e.Host, e.Address, args, results, model)
+			e.advanceDraft(model)
 			for _, d := range planned.Diffs {
 				model.Host(e.Host).Write(d.Path, []byte(d.After))
 			}
@@ -337,7 +341,7 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 	var host conn.Reader
 	if spec, ds := evaluate.HostSpec(w.program, t, e.Host, s); !ds.HasErrors() {
 		if planned, err := w.host(ctx, spec); err == nil { // else the task's own observation reports it
-			host = planned
+			host = readerForPrecheck(t, planned)
 		}
 	}
 	look := w.newLook(host)

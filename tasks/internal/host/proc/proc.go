@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
 )
 
@@ -159,4 +160,13 @@ func (p Process) ListCallers(ctx context.Context, r conn.Reader, port uint16) ([
 	argv := []string{"sh", "-c", script, "sh", strconv.Itoa(p.PID), fmt.Sprintf("%04X", port)}
 	said, err := r.Query(ctx, conn.Command{Argv: argv})
 	return strings.Fields(string(said.Stdout)), err
+}
+
+// ListListeners returns the TCP addresses at which any process listens in the network of the process.
+func (p Process) ListListeners(ctx context.Context, r conn.Reader) ([]netip.AddrPort, error) {
+	const script = `printf '\001\000' | od -An -tx2; cat "/proc/$1/net/tcp" "/proc/$1/net/tcp6" 2>/dev/null | awk '$4 == "0A" { print $2 }'`
+	said, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", script, "sh", strconv.Itoa(p.PID)}})
+	order, sockets, _ := strings.Cut(string(said.Stdout), "\n")
+	isBigEndian := strings.TrimSpace(order) == "0100"
+	return lists.Map(strings.Fields(sockets), func(text string) netip.AddrPort { return ParseAddress(text, isBigEndian) }), err
 }

@@ -9,12 +9,14 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/flags"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
@@ -83,6 +85,10 @@ func (f *firstStart) findProblems(ctx context.Context, joins bool) ([]string, er
 	if f.start = c.Start(); f.isWritten(f.start.Program()) {
 		return nil, nil
 	}
+	f.warnOfMisspellings()
+	if hasUnknownSettings(ctx, c) {
+		return f.findRejectedFlags(ctx)
+	}
 	found, err := configure.FindStartProblems(ctx, present{f.Host, new(bool)}, f.start)
 	problems := found.Program
 	if found.Version != "" { // else a wrapper may have flags of its own
@@ -98,10 +104,61 @@ func (f *firstStart) findProblems(ctx context.Context, joins bool) ([]string, er
 	if why := releases.WhyNotJoin(found.Version, versions); why != "" {
 		problems = append(problems, "it has "+why)
 	}
-	if problems = append(problems, f.findOldData(ctx)...); len(problems) > 0 || f.writesCertificates() {
+	if problems = slices.Concat(problems, f.findOldData(ctx), f.findWrongMembers()); len(problems) > 0 || f.writesCertificates() {
 		return problems, nil
 	}
 	return etcd.FindTLSProblems(ctx, f.Look, f.start, f.cluster)
+}
+
+// findRejectedFlags is all that can be checked of settings whose values are not known yet.
+func (f *firstStart) findRejectedFlags(ctx context.Context) ([]string, error) {
+	host := present{f.Host, new(bool)}
+	if version, _, _ := f.start.Version(ctx, host, nil); version == "" { // a wrapper may have flags of its own
+		return nil, nil
+	}
+	problems, err := flags.FindRejected(ctx, host, f.start)
+	return slices.DeleteFunc(problems, plans.HasUnknownText), err
+}
+
+// warnOfMisspellings names the variables and keys of a configuration file that the plan writes, and that nearly are a
+// setting. etcd ignores them, and starts.
+func (f *firstStart) warnOfMisspellings() {
+	for _, flag := range f.start.Flags() {
+		if etcdflags.IsKnown(flag) {
+			continue
+		}
+		set, _ := f.start.Setting(flag)
+		file, _, _ := strings.Cut(set.At, ":")
+		meant := etcdflags.Closest(flag)
+		if meant == "" || strings.HasPrefix(set.Name, "-") || !f.isWritten(file) {
+			continue
+		}
+		if strings.HasPrefix(set.Name, "ETCD_") {
+			meant = etcdunit.VariableOf(meant)
+		}
+		f.Warn("etcd ignores "+set.Name, fmt.Sprintf("%s on %s sets %s, which is not a setting of etcd. Did you mean %s?", set.At, f.Host.Name(), set.Name, meant))
+	}
+}
+
+const joinAdvice = "Write the results initial_cluster and initial_cluster_state of etcd_member_add into a file that etcd reads"
+
+// findWrongMembers compares the initial cluster that reaches etcd with the member list. A task that writes a whole
+// file cannot know whether etcd reads it.
+func (f *firstStart) findWrongMembers() []string {
+	changesFiles := f.planned != nil && f.planned.Files != nil // else the guard of the start judges the settings
+	if !changesFiles || !f.start.ShowsAll() || !f.cluster.Known || f.cluster.Uncertain {
+		return nil
+	}
+	members := f.start.Value("initial-cluster")
+	if members == "" {
+		return []string{"its settings have no initial-cluster. " + joinAdvice}
+	}
+	for _, check := range f.cluster.MayJoin(f.start.Effective("name"), members, f.start.Effective("initial-cluster-state")).Checks {
+		if check.ID == "Q16" && !check.Holds {
+			return []string{check.Text + " (Q16). " + joinAdvice}
+		}
+	}
+	return nil
 }
 
 // findOldData names the data that etcd would find. A member that joins needs none, and refuses that of another.

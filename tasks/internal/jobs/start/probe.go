@@ -5,19 +5,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/preserve"
 )
 
-// A start probe lets the real unit start etcd, with the edit that the run is going to make, while another process
+// A start probe lets the real unit start etcd, with the edits that the run is going to make, while another process
 // holds the lock on member/snap/db. etcd opens its listeners and that file, and waits: it answers nobody and writes
 // nothing. /proc then shows which settings have arrived, and which database it has opened.
 //
@@ -52,8 +50,8 @@ func (p prober) Probe(ctx context.Context, h engine.Hands, planned engine.StartP
 	if err := p.Withdraw(ctx, h); err != nil {
 		return fmt.Errorf("cleaning up an earlier start probe on %s: %w", host, err)
 	}
-	t := &probe{Hands: h, needsEdit: !planned.Edit.Idle}
-	failure := t.try(ctx, planned.Edit.Args)
+	t := &probe{Hands: h, needsEdit: slices.ContainsFunc(planned.Edits, func(s engine.Step) bool { return !s.Idle })}
+	failure := t.try(ctx, planned.Edits)
 	outcome := describeFailure(errors.Join(failure, ctx.Err()))
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute)
@@ -73,6 +71,10 @@ func (p prober) Probe(ctx context.Context, h engine.Hands, planned engine.StartP
 	if err := t.returnToService(ctx); err != nil {
 		state += fmt.Sprintf(", but etcd could not be returned to service there (%v)", err)
 	}
+	if len(t.leftOut) > 0 {
+		state += ". The probe has left out what is known only after the removal: " + prose.List(t.leftOut) +
+			". If etcd needs that to start, compute it in a task before the removal"
+	}
 	return fmt.Errorf("the member was not removed, because the start probe on %s %s. %s. The cause: %w", host, outcome, state, failure)
 }
 
@@ -89,7 +91,8 @@ func describeFailure(err error) string {
 // probe is one start probe on the host of its Hands.
 type probe struct {
 	engine.Hands
-	needsEdit  bool // false if the host has the settings of the new member already
+	needsEdit  bool     // false if the host has the settings of the new member already
+	leftOut    []string // the settings and lines that are not known yet
 	before     unitState
 	inSandbox  bool
 	hasChanged bool // files may differ
@@ -97,7 +100,7 @@ type probe struct {
 }
 
 // try makes the probe, and leaves it to end to put everything back.
-func (t *probe) try(ctx context.Context, planned cty.Value) error {
+func (t *probe) try(ctx context.Context, edits []engine.Step) error {
 	if err := preserve.TryDirectory(ctx, t.Host, t.Cluster.DataDir); err != nil {
 		return err
 	}
@@ -110,7 +113,7 @@ func (t *probe) try(ctx context.Context, planned cty.Value) error {
 		return notProbed(unit + " is masked by systemctl mask, which a probe does not undo")
 	}
 	t.before, t.inSandbox = stateOf(u), seen.Sandbox
-	edit, err := t.prepareEdit(ctx, planned)
+	files, err := t.prepareFiles(ctx, edits)
 	if err != nil {
 		return err
 	}
@@ -121,13 +124,15 @@ func (t *probe) try(ctx context.Context, planned cty.Value) error {
 	}
 
 	t.Say("start probe: locking the database")
-	inode, err := t.lockDatabase(ctx, edit.files)
+	inode, err := t.lockDatabase(ctx, files)
 	if err != nil {
 		return err
 	}
 	t.Say("start probe: editing the settings")
-	if err := edit.apply(ctx); err != nil {
-		return err
+	for _, f := range files {
+		if err := t.Host.WriteFile(ctx, f.path, conn.TextFile(f.text, f.attr)); err != nil {
+			return err
+		}
 	}
 	if err := t.reload(ctx); err != nil {
 		return err
@@ -137,7 +142,7 @@ func (t *probe) try(ctx context.Context, planned cty.Value) error {
 	if err := units.Start(ctx, unit, false); err != nil {
 		return err
 	}
-	return t.judgeStart(ctx, inode, edit.files)
+	return t.judgeStart(ctx, inode, files)
 }
 
 // reload has systemd read the files, which also ends the need for a hold.
@@ -150,56 +155,6 @@ func (t *probe) reload(ctx context.Context) error {
 	}
 	return nil
 }
-
-// probeEdit is the change that etcd_configure makes for a probe.
-type probeEdit struct {
-	files []engine.Diff
-	apply func(context.Context) error
-}
-
-// prepareEdit has etcd_configure work out its change, with the arguments of the run but for the initial cluster.
-func (t *probe) prepareEdit(ctx context.Context, planned cty.Value) (probeEdit, error) {
-	values := planned.AsValueMap()
-	for name, value := range values {
-		if !value.IsWhollyKnown() || name == "keep" {
-			values[name] = cty.NullVal(value.Type())
-		}
-	}
-	values["initial_cluster"], values["initial_cluster_state"] = cty.StringVal(probeCluster), cty.StringVal("existing")
-	task, args, host := configure.Configure(), cty.ObjectVal(values), t.Host.Name()
-
-	look := t.Look
-	look.Host = conn.Remember(look.Host)
-	etcdunit.ReadUsualFiles(ctx, look.Host)
-	state, err := task.Observe(ctx, look, args)
-	if err != nil {
-		return probeEdit{}, err
-	}
-	for _, check := range task.Guard(host, args, state, &world.World{}).Checks {
-		switch {
-		case check.ID != "can-configure": // the others compare the initial cluster with the members
-		case t.needsEdit:
-			return probeEdit{}, errors.New(check.Text + "; " + check.Help)
-		default:
-			return probeEdit{}, notProbed("a probe has to edit the settings, but " + check.Text)
-		}
-	}
-	change, _ := task.Plan(engine.Planning{Host: host, Cluster: t.Cluster}, args, state)
-	return probeEdit{files: change.Diffs, apply: func(ctx context.Context) error {
-		_, err := task.Apply(ctx, engine.Hands{Look: t.Look, Host: filesOnly{t.Host}}, args, state)
-		return err
-	}}, nil
-}
-
-// filesOnly is a host on which etcd_configure neither reloads systemd nor enables the unit.
-type filesOnly struct{ conn.Host }
-
-func (h filesOnly) Units() conn.Units { return untouchedUnits{h.Host.Units()} }
-
-type untouchedUnits struct{ conn.Units }
-
-func (untouchedUnits) Reload(context.Context) error         { return nil }
-func (untouchedUnits) Enable(context.Context, string) error { return nil }
 
 // returnToService undoes the stop and the mask with which this run has prepared the removal. If the run has changed
 // anything else on the host since, such as the data, etcd stays stopped.

@@ -41,7 +41,7 @@ const probeLimit = "LimitFSIZE=63000000\n"
 
 // lockDatabase keeps the files that the probe is going to change, takes the lock, and lets the unit start while that
 // is held. It returns the inode of the locked database.
-func (t *probe) lockDatabase(ctx context.Context, files []engine.Diff) (inode uint64, err error) {
+func (t *probe) lockDatabase(ctx context.Context, files []probeFile) (inode uint64, err error) {
 	c := t.Cluster
 	if c.DataDir == "" {
 		return 0, notProbed("the data directory is not known")
@@ -57,7 +57,7 @@ func (t *probe) lockDatabase(ctx context.Context, files []engine.Diff) (inode ui
 	}
 	args := []string{c.DataDir, owner, conn.HashText(mask), maskFile}
 	for _, f := range files {
-		args = append(args, conn.HashText(f.After), f.Path)
+		args = append(args, conn.HashText(f.text), f.path)
 	}
 	t.hasChanged = true
 	printed, err := runProbeScript(ctx, t.Hands, "begin", args...)

@@ -22,7 +22,7 @@ const probePatience = 45 * time.Second
 
 // judgeStart waits until etcd has opened a database, and returns what is wrong with that process. inode is that of
 // the locked database.
-func (t *probe) judgeStart(ctx context.Context, inode uint64, edited []engine.Diff) error {
+func (t *probe) judgeStart(ctx context.Context, inode uint64, edited []probeFile) error {
 	p, err := t.awaitDatabase(ctx, inode)
 	if err != nil {
 		return err
@@ -31,26 +31,26 @@ func (t *probe) judgeStart(ctx context.Context, inode uint64, edited []engine.Di
 		return fmt.Errorf("etcd opens %s, but the run would set aside %s. Point both etcd's settings and data_dir in the inventory to the directory that etcd really uses",
 			describeDatabase(p), t.Cluster.DataDir)
 	}
-	wrong := t.judgeSettings(ctx, p, edited)
-	if _, isUnread := errors.AsType[notProbed](wrong); wrong != nil && !isUnread {
-		return wrong
-	}
-	return cmp.Or(t.judgePeerPort(ctx, p), wrong)
-}
-
-func (t *probe) judgeSettings(ctx context.Context, p proc.Process, edited []engine.Diff) error {
-	if !t.needsEdit {
-		return nil
-	}
 	now, err := etcdunit.ReadProcess(ctx, t.Host, p)
 	if err != nil {
 		return err
+	}
+	wrong := t.judgeSettings(p, now, edited)
+	if _, isUnread := errors.AsType[notProbed](wrong); wrong != nil && !isUnread {
+		return wrong
+	}
+	return cmp.Or(t.judgeMetricsPorts(ctx, p, now), t.judgePeerPort(ctx, p), wrong)
+}
+
+func (t *probe) judgeSettings(p proc.Process, now etcdunit.Start, edited []probeFile) error {
+	if !t.needsEdit {
+		return nil
 	}
 	wrong, unread := compareSettings(map[string]string{"initial-cluster": probeCluster, "initial-cluster-state": "existing"}, p, now)
 	switch {
 	case len(wrong) > 0:
 		return fmt.Errorf("an edit of %s does not reach etcd: %s. Something between these files and etcd overrides the settings",
-			strings.Join(lists.Map(edited, func(d engine.Diff) string { return d.Path }), ", "), strings.Join(wrong, "; "))
+			strings.Join(lists.Map(edited, func(f probeFile) string { return f.path }), ", "), strings.Join(wrong, "; "))
 	case unread != "":
 		return notProbed("etcd starts and opens the right database, but " + unread)
 	}

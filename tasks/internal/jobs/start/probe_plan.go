@@ -2,10 +2,13 @@ package start
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -50,44 +53,66 @@ func planProbe(c engine.Cluster, before, rest []engine.Step) engine.StartProbe {
 	case rest[0].Interrupts == p.Host && !isStoppedFirst:
 		p.WhyNot = "the playbook removes a serving member before it stops it"
 	default:
-		p.Edit, p.WhyNot = findEdit(c, p.Host, rest[:added+started])
+		p.Edits, p.WhyNot = findEdits(c, p.Host, rest[:added+started])
 	}
 	return p
 }
 
-// findEdit returns the change that configures the member on a host. A probe cannot judge a host
+// findEdits returns the changes that write the files of the member on a host. A probe cannot judge a host
 // that the run changes in a further way, since that change may be what lets etcd start.
-func findEdit(c engine.Cluster, host string, changes []engine.Step) (edit engine.Step, whyNot string) {
+func findEdits(c engine.Cluster, host string, changes []engine.Step) (edits []engine.Step, whyNot string) {
+	changes = lists.Filter(changes, func(s engine.Step) bool { return s.Host == host })
 	for _, s := range changes {
 		switch {
-		case s.Host != host, isAnticipated(c, s):
-		case s.Purpose == engine.EditsSettings && edit.Type == "" && s.Deed.Edit.SetsMember && fitsConfigure(s.Args):
-			edit = s
+		case isAnticipated(c, s, changes):
+		case s.Deed.File != "" && !s.Args.GetAttr("content").IsKnown() && hasSettings(c.On(host), s):
+			return nil, explainUnknownFile(s.Deed.File)
+		case s.Idle && isRemoval(s):
+		case s.Deed.File != "", fitsConfigure(s):
+			edits = append(edits, s)
 		case !s.Idle:
-			return engine.Step{}, "a task of the type " + s.Type + " changes that host after the removal, and etcd may need that change"
+			return nil, "a task of the type " + s.Type + " changes that host after the removal, and etcd may need that change"
 		}
 	}
-	if edit.Type == "" {
-		return edit, "no etcd_configure task writes the settings of the new member"
+	if len(edits) == 0 {
+		return nil, "no task of the type etcd_configure, systemd_dropin or file writes the settings of the new member"
 	}
-	return edit, ""
+	return edits, ""
 }
 
-// isAnticipated reports whether a probe allows for the change.
-func isAnticipated(c engine.Cluster, s engine.Step) bool {
+// isAnticipated reports whether a probe allows for one of the changes of a host.
+func isAnticipated(c engine.Cluster, s engine.Step, changes []engine.Step) bool {
 	switch s.Purpose {
 	case engine.MovesData: // of old data, which etcd does not read in a probe
 		return true
-	case engine.SetsOwner:
-		return s.Deed.Path == c.On(s.Host).DataDir
+	case engine.SetsOwner: // a probe makes these directories itself
+		isAboveFile := slices.ContainsFunc(changes, func(other engine.Step) bool { return strings.HasPrefix(other.Deed.File, s.Deed.Path+"/") })
+		return s.Deed.Path == c.On(s.Host).DataDir || (s.Deed.Path != "" && isAboveFile)
 	case engine.RunsUnit:
 		return s.Deed.IsOnUnit(c.On(s.Host).Unit)
 	}
 	return s.Deed.IsEmpty
 }
 
-// fitsConfigure reports whether a probe can pass these arguments to etcd_configure, which needs its member.
-func fitsConfigure(args cty.Value) bool { return isGiven(args, "member") }
+// hasSettings reports whether the file of a step is known to be one of the member's unit, without a look at the host.
+func hasSettings(c engine.Cluster, s engine.Step) bool {
+	return s.Deed.File == c.EnvFile || (s.Purpose == engine.WritesDropin && s.Deed.IsOnUnit(c.Unit))
+}
+
+func isRemoval(s engine.Step) bool { return s.Deed.File != "" && s.Args.GetAttr("content").IsNull() }
+
+// fitsConfigure reports whether a probe can pass the arguments of a step to etcd_configure.
+func fitsConfigure(s engine.Step) bool {
+	switch edit := s.Deed.Edit; {
+	case s.Purpose != engine.EditsSettings:
+		return false
+	case edit.SetsMember:
+		return isGiven(s.Args, "member")
+	default:
+		hasOnlySettings := !edit.FitsVersion && !edit.SwitchesHTTP && !isGiven(s.Args, "data_dir")
+		return s.Type == configure.Configure().Name && isGiven(s.Args, "settings") && hasOnlySettings
+	}
+}
 
 // isGiven reports whether an object, which may be cty.NilVal, has a known value for an attribute.
 func isGiven(object cty.Value, name string) bool {

@@ -3,6 +3,7 @@ package start
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"os/exec"
 	"regexp"
 	"runtime"
@@ -26,6 +27,9 @@ func TestPlanOfProbes(t *testing.T) {
 		deed := (&engine.Type{Purpose: purpose}).DeedOf(cty.ObjectVal(values))
 		return engine.Step{Type: cmp.Or(string(purpose), "exec"), Purpose: purpose, Deed: deed, Host: host, Args: cty.ObjectVal(values)}
 	}
+	write := func(file string, content cty.Value) engine.Step {
+		return engine.Step{Type: "file", Deed: engine.Deed{File: file}, Host: "b", Args: cty.ObjectVal(map[string]cty.Value{"content": content})}
+	}
 	for _, c := range []struct{ unit, playbook, want string }{
 		{"etcd.service", "stop remove move add configure start", "1 b:"},
 		{"etcd.service", "remove stop page add configure start", "0 b:"},
@@ -35,25 +39,34 @@ func TestPlanOfProbes(t *testing.T) {
 		{"etcd.service", "add configure start remove add configure start remove", ""},
 		{"etcd.service", "remove-serving stop add configure start", "0 b:the playbook removes a serving member.*"},
 		{"etcd.service", "remove install add configure start", "0 b:a task of the type exec.*"},
-		{"etcd.service", "remove add start", "0 b:no etcd_configure.*"},
+		{"etcd.service", "remove add start", "0 b:no task of the type etcd_configure.*"},
+		{"etcd.service", "remove add template start", "0 b:"},
+		{"etcd.service", "remove add configure template start", "0 b:"},
+		{"etcd.service", "remove add directory unknown-note template start", "0 b:"},
+		{"etcd.service", "remove add directory template start", "0 b:a task of the type sets an owner.*"},
+		{"etcd.service", "remove add configure unknown-template start", "0 b:no part of /etc/default/etcd is known.*"},
 		{engine.StaticPod, "stop remove add configure start", "1 b:the kubelet.*"},
 	} {
 		steps := map[string]engine.Step{
-			"stop":           step(engine.RunsUnit, "b", "unit", c.unit, "state", "masked"),
-			"start":          step(engine.RunsUnit, "b", "unit", c.unit, "state", "started"),
-			"remove":         step(engine.RemovesMember, ""),
-			"remove-serving": {Purpose: engine.RemovesMember, Interrupts: "b"},
-			"add":            step(engine.AddsMember, ""),
-			"move":           step(engine.MovesData, "b"),
-			"configure":      step(engine.EditsSettings, "b", "member", "b"),
-			"install":        step("", "b"),
-			"page":           step("", "localhost"),
+			"stop":             step(engine.RunsUnit, "b", "unit", c.unit, "state", "masked"),
+			"start":            step(engine.RunsUnit, "b", "unit", c.unit, "state", "started"),
+			"remove":           step(engine.RemovesMember, ""),
+			"remove-serving":   {Purpose: engine.RemovesMember, Interrupts: "b"},
+			"add":              step(engine.AddsMember, ""),
+			"move":             step(engine.MovesData, "b"),
+			"configure":        step(engine.EditsSettings, "b", "member", "b"),
+			"template":         write("/etc/default/etcd", cty.StringVal("ETCD_NAME=b")),
+			"unknown-template": write("/etc/default/etcd", cty.UnknownVal(cty.String)),
+			"unknown-note":     write("/etc/site/id", cty.UnknownVal(cty.String)),
+			"directory":        step(engine.SetsOwner, "b", "path", "/etc/site"),
+			"install":          step("", "b"),
+			"page":             step("", "localhost"),
 		}
 		var changes []engine.Step
 		for name := range strings.FieldsSeq(c.playbook) {
 			changes = append(changes, steps[name])
 		}
-		probes, got := prober{}.Plan(engine.Cluster{Unit: c.unit}, changes), ""
+		probes, got := prober{}.Plan(engine.Cluster{Unit: c.unit, EnvFile: "/etc/default/etcd"}, changes), ""
 		for i := range changes {
 			if p := probes[i]; p.Host != "" {
 				got += fmt.Sprintf("%d %s:%s", i, p.Host, p.WhyNot)
@@ -61,6 +74,28 @@ func TestPlanOfProbes(t *testing.T) {
 		}
 		if !regexp.MustCompile("^" + c.want + "$").MatchString(got) {
 			t.Errorf("%s: got %q, want %q", c.playbook, got, c.want)
+		}
+	}
+}
+
+func TestMetricsPortCollisions(t *testing.T) {
+	for _, c := range []struct {
+		url, taken string
+		want       bool
+	}{
+		{"http://10.0.0.1:2381", "10.0.0.1:2381", true},
+		{"http://10.0.0.1:2381", "10.0.0.1:2382", false},
+		{"http://10.0.0.1:2381", "127.0.0.1:2381", false},
+		{"http://localhost:2381", "127.0.0.1:2381", true},
+		{"http://10.0.0.1:2381", "0.0.0.0:2381", true},
+		{"http://10.0.0.1:2381", "[::]:2381", true},
+		{"http://[fd00::1]:2381", "0.0.0.0:2381", false},
+		{"https://0.0.0.0:2381", "10.0.0.1:2381", true},
+		{"unix://localhost:2381", "127.0.0.1:2381", false},
+	} {
+		wanted, isAddress := parseListenURL(c.url)
+		if got := isAddress && collide(wanted, netip.MustParseAddrPort(c.taken)); got != c.want {
+			t.Errorf("%s beside %s: got %t, want %t", c.url, c.taken, got, c.want)
 		}
 	}
 }

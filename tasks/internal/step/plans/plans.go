@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -32,6 +33,9 @@ func AddDetails(p *engine.Planned, name string, texts []string) {
 		p.Details = append(p.Details, engine.Detail{Name: name, Value: text})
 	}
 }
+
+// HasUnknownText reports whether a text is from a draft, and has a stand-in for what only the run knows.
+func HasUnknownText(text string) bool { return strings.Contains(text, engine.UnknownText) }
 
 // IgnoreImagined drops the error that only the run can know something.
 func IgnoreImagined(err error) error {
