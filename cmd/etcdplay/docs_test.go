@@ -58,6 +58,7 @@ var typedPages = []typedPage{
 	{path: "docs/how-to/patroni.md"},
 	{path: "docs/how-to/rehearsals.md", commands: 3},
 	{path: "docs/how-to/restore.md", commands: 8},
+	{path: "docs/how-to/runbooks.md", commands: 1},
 	{path: "docs/how-to/salvage.md", commands: 4},
 	{path: "docs/how-to/testing.md", commands: 1},
 	{path: "docs/reference/inventory.md"},
@@ -197,6 +198,12 @@ func (r *newUser) command(binary string, args ...string) *exec.Cmd {
 func (r *newUser) checkHCL(block string) {
 	path := filepath.Join(r.TempDir(), "block.hcl")
 	r.write(path, block)
+	templates, _ := filepath.Glob(filepath.Join(r.home, "*.tmpl")) // the pattern is valid
+	for _, template := range templates {
+		if err := os.Link(template, filepath.Join(filepath.Dir(path), filepath.Base(template))); err != nil {
+			r.Fatal(err)
+		}
+	}
 	if out, _ := r.run("fmt", "--check", path); out != "" {
 		r.Errorf("this is not formatted:\n%s\n%s", block, out)
 	}
