@@ -70,7 +70,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if errors.Is(out.Err, ErrCleanupSkipped) {
 		end.Diagnostics = engine.Diagnostics{{Severity: engine.Error, Code: outcome.CodeEffect, Summary: "Cleanup skipped", Detail: out.Failure.Cause}}
 	}
-	end.CarryOver = m.listCarryOver()
+	end.CarryOver, end.Message = m.listCarryOver(), m.describeServing(ctx)
 	verifyState(m)
 	m.emit(end)
 	return out

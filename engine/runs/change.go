@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -22,6 +23,8 @@ func stagesOfChange() []stage {
 		(*change).observeState,
 		(*change).findEarlierChange,
 		(*change).planFromState,
+		(*change).checkRemoval,
+		(*change).checkRest,
 		(*change).checkOtherClusters,
 		(*change).awaitOtherRuns,
 		(*change).confirmRepetition,
@@ -150,6 +153,10 @@ func (c *change) planFromState(ctx context.Context) (stageEnd, error) {
 	c.emitStart(c.planned)
 	c.how, c.changed = Executed, true
 	return nextStage, nil
+}
+
+func (c *change) checkRemoval(context.Context) (stageEnd, error) {
+	return nextStage, decide(c.runWalk, func(w next.Walk) next.Decision { return w.Removal(c.t, c.plain, c.place) }).Err()
 }
 
 func (c *change) checkOtherClusters(ctx context.Context) (stageEnd, error) {

@@ -12,7 +12,10 @@ import (
 
 // position returns the walk as the decisions see it. Its methods that read the state need runner.mu; see decide.
 func (w *runWalk) position() next.Walk {
-	return next.Walk{State: w.state, Program: w.program, Prefix: w.prefix, Aborts: w.aborting, InWayBack: w.back != nil}
+	return next.Walk{
+		State: w.state, Program: w.program, Prefix: w.prefix, Aborts: w.aborting, InWayBack: w.back != nil,
+		RollsBack: w.isCalledByRollback, Sources: w.sources, Edits: w.edits,
+	}
 }
 
 // closes reports whether the walk ends where the run had stopped.

@@ -42,7 +42,8 @@ type Env struct {
 	GuardNeighbours func(ctx context.Context, l engine.Look, c world.Cluster, t *engine.Type, units, paths []string) error
 	// MaskedBy returns the ID of the run that has masked a unit; "" if none has. It may be nil.
 	MaskedBy func(ctx context.Context, host conn.Reader, unit string) (string, error)
-	// Types are all task types, since the journal has only their names. Without them, no restart is proved.
+	// Types are all task types, since the journal has only their names. Without them, no restart is proved,
+	// and a failed phase keeps nothing that a called playbook has achieved.
 	Types []*engine.Type
 
 	// Prober tries the start of a new member before the old one is removed. It may be nil.
@@ -62,6 +63,8 @@ type Env struct {
 	Approved *Plan
 	// AssumeDone has the addresses of commands that have taken effect, and that a resume must not run again.
 	AssumeDone []string
+	// AcceptsDrift is ResumeOptions.AcceptDrift, for PlanResume.
+	AcceptsDrift bool
 	// Emit receives every event, one at a time, in order.
 	Emit func(Event)
 	// ShowsOutput says that the latest line of a long command is wanted as task_progress.
@@ -118,6 +121,9 @@ type ResumeOptions struct {
 	Scrub       *Scrubber
 	// Losses are those of the plan for the rest of the run. Resume asks about them before it changes anything.
 	Losses []engine.Loss
+	// Plan is that plan; it may be nil. Unless it shows that no task would fail, Resume plans again before it puts a
+	// member at risk.
+	Plan *Plan
 }
 
 // Fleet is the fleet run that a run is a part of.

@@ -23,7 +23,7 @@ import (
 func (r *runner) openHooks(inv Invocation) error {
 	r.hooks = hooks.New(runForHooks{r}, hooks.Process{
 		Program: r.program, Identity: r.env.Identity, Began: r.began, Now: r.now,
-		Aborts: r.aborting, SkipsHooks: inv.SkipHooks, InventoryChanged: r.inventoryChanged,
+		Aborts: r.aborting, SkipsHooks: inv.SkipHooks, InventoryChanged: r.edits.Inventory,
 	})
 	if !inv.SkipHooks {
 		return nil

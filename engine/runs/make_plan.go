@@ -24,8 +24,8 @@ func MakePlan(ctx context.Context, p *engine.Program, env Env) (*Plan, error) {
 // PlanResume plans what resuming r would still do: finished tasks are Recorded, tasks that
 // were begun and not ended are Open, and the others are planned from the present state. It
 // changes nothing and holds no lock. A task that would fail in the present state does not
-// end such a plan, because the resumed run may wait for what is missing now: its entry says
-// so in Doubt. The error wraps ErrDrift if the run does not belong to this program.
+// end such a plan if the resumed run may wait for what is missing now: its entry says so in
+// Doubt. A refusal that is certain is in Plan.Failed. The error wraps ErrDrift if the run does not belong to this program.
 func PlanResume(ctx context.Context, p *engine.Program, env Env, r *Record, accept bool) (*Plan, error) {
 	return planPastRun(ctx, p, env, r, accept, false)
 }
@@ -52,14 +52,22 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	}
 	left.aborting = closes
 	left.learnOfOthers(r, notes, env.StateDir)
-	if _, err := left.findChanges(accept); err != nil {
+	changed, err := left.findChanges(accept)
+	if err != nil {
 		return nil, err
 	}
+	left.edits.Playbook = len(changed) > 0
 	if err := left.checkAssumedDone(); err != nil {
 		return nil, err
 	}
 	env.Identity = r.Identity
-	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.state, left.outside, closes)
+	comparesMembers := !closes && left.comparesMembersAtStart()
+	plan, err := planner.MakeRest(ctx, p, env.forPlan(), planner.Past{
+		State: left.state, Others: left.outside, Edits: left.edits, Aborts: closes, Format: left.format,
+	})
+	if err == nil && comparesMembers {
+		left.refuseDriftInPlan(plan)
+	}
 	if err == nil && closes {
 		left.env.Identity = r.Identity
 		left.noteStagedInPlan(ctx, plan)
@@ -100,7 +108,7 @@ func (env Env) containment() evaluate.Containment {
 func (env Env) forPlan() planner.Env {
 	return planner.Env{
 		Access: env.access(), Containment: env.containment(), Data: env.Data, SimpleTokens: env.SimpleTokens,
-		Prober: env.Prober, Report: env.reportObservation, AssumeDone: env.AssumeDone, GuardNeighbours: env.GuardNeighbours,
+		Types: env.Types, Prober: env.Prober, Report: env.reportObservation, AssumeDone: env.AssumeDone, GuardNeighbours: env.GuardNeighbours,
 	}
 }
 

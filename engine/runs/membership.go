@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -23,10 +26,20 @@ type driftError struct {
 	summary string
 	detail  string
 	rows    []string
+	changes []string // a few words for each member that differs
 }
 
 func (e *driftError) Error() string { return e.summary }
-func (e *driftError) Unwrap() error { return ErrDrift }
+
+func (e *driftError) Unwrap() []error {
+	if e.final {
+		return []error{ErrDrift, engine.ErrNeedsAbort}
+	}
+	return []error{ErrDrift}
+}
+
+// isAcceptable reports whether the operator may accept the difference.
+func (e *driftError) isAcceptable() bool { return !e.final && !e.blind }
 
 func (e *driftError) diagnostic(s engine.Severity) engine.Diagnostic {
 	d := engine.Diagnostic{
@@ -37,7 +50,7 @@ func (e *driftError) diagnostic(s engine.Severity) engine.Diagnostic {
 		return d
 	}
 	if s == engine.Error && !e.final {
-		d.Detail += "\n\nUndo the membership change, or resume with --accept-drift, or close the run with abort."
+		d.Detail += "\n\nTo resume the run, undo the membership change or add --accept-drift."
 	}
 	return d
 }
@@ -124,56 +137,76 @@ func (r *runner) compareMembers(ctx context.Context) error {
 		r.resurvey(ctx, engine.SkipSilentIfQuorum) // open tasks have been settled since the last survey
 	}
 	r.mu.Lock()
-	c, expected := r.world.Clone().Cluster, r.state.Members
-	want, another := history.MembersLine{Cluster: r.state.Began}, r.state.IsAnotherCluster(&c)
+	c := r.world.Clone().Cluster
+	e, unknown := r.findDrift(&c)
 	r.mu.Unlock()
-	if expected == nil && !another {
-		return nil // the run could not see its members
+	switch {
+	case unknown != "":
+		r.emit(Event{Kind: Finding, Message: "cannot check whether the members have changed since the run stopped: " + prose.OneLine(unknown)})
+		return nil
+	case e == nil:
+		return nil
+	case !e.isAcceptable() || !r.acceptDrift:
+		return r.reportDrift(e)
 	}
-	if expected != nil {
-		want = *expected
+	r.emit(Event{Kind: Finding, Message: e.summary, Diagnostics: engine.Diagnostics{e.diagnostic(engine.Warning)}})
+	if err := r.recordOverride("changes of the members: " + strings.Join(e.changes, ", ")); err != nil {
+		return err
 	}
-	live, ok := history.SeenMembers(&c)
-	if c.Known && c.ID != want.Cluster {
-		return r.reportDrift(&driftError{
+	return r.record(history.ClusterLine{T: "cluster", MembersLine: history.ListedMembers(&c), At: r.env.now()})
+}
+
+// findDrift compares a surveyed cluster with the members that the run journal expects. unknown says why it cannot.
+func (r *runner) findDrift(c *world.Cluster) (_ *driftError, unknown string) {
+	want := history.MembersLine{Cluster: r.state.Began}
+	if r.state.Members != nil {
+		want = *r.state.Members
+	} else if !r.state.IsAnotherCluster(c) {
+		return nil, "" // the run could not see its members
+	}
+	live, isAgreed := history.SeenMembers(c)
+	switch {
+	case c.Known && c.ID != want.Cluster:
+		return &driftError{
 			final:   true,
 			summary: fmt.Sprintf("the run was started on cluster %s, and this is cluster %s", want.Cluster, c.ID),
 			detail: fmt.Sprintf("The run was started on cluster %s, and the endpoints now belong to cluster %s. "+
 				"The run journal does not apply to that cluster. Start a new run.", want.Cluster, c.ID),
-		})
-	}
-	if c.Refused {
-		return r.reportDrift(&driftError{
+		}, ""
+	case c.Refused:
+		return &driftError{
 			blind:   true,
 			summary: "cannot check whether the members have changed since the run stopped: " + prose.OneLine(c.Why),
-			detail:  evaluate.Sentence(prose.OneLine(c.Why)) + "\n\nFix the cause, then resume.",
-		})
-	}
-	if !ok {
-		why := c.Why
-		if c.Known {
-			why = "it has no quorum"
-		}
-		r.emit(Event{Kind: Finding, Message: "cannot check whether the members have changed since the run stopped: " + prose.OneLine(why)})
-		return nil
+			detail:  evaluate.Sentence(prose.OneLine(c.Why)),
+		}, ""
+	case !isAgreed && c.Known:
+		return nil, "it has no quorum"
+	case !isAgreed:
+		return nil, cmp.Or(c.Why, "no member answers")
 	}
 	rows := history.DescribeDifferences(want, live)
 	if len(rows) == 0 {
-		return nil
+		return nil, ""
 	}
-	e := &driftError{
+	return &driftError{
 		summary: "the cluster's members have changed since the run stopped",
 		detail:  "Somebody has changed the cluster's members since the run stopped, so its earlier decisions may no longer be safe.",
-		rows:    rows,
+		rows:    rows, changes: history.DescribeChangedMembers(want, live),
+	}, ""
+}
+
+// comparesMembersAtStart reports whether a resume compares the members before anything else. Open tasks are settled first.
+func (r *runner) comparesMembersAtStart() bool {
+	return len(r.state.Open) == 0 && !r.state.Head.Apart && r.state.End == nil
+}
+
+// refuseDriftInPlan refuses the plan of a resume whose run would refuse the members that it finds.
+func (r *runner) refuseDriftInPlan(plan *Plan) {
+	e, _ := r.findDrift(&plan.Cluster)
+	if e != nil && !e.blind && (e.final || !r.env.AcceptsDrift) {
+		plan.Entries, plan.Outputs = lists.Filter(plan.Entries, func(e Entry) bool { return e.Recorded }), nil
+		planner.RefuseResume(plan, r.state, e, driftFindings(e))
 	}
-	if !r.acceptDrift {
-		return r.reportDrift(e)
-	}
-	r.emit(Event{Kind: Finding, Message: e.summary, Diagnostics: engine.Diagnostics{e.diagnostic(engine.Warning)}})
-	if err := r.recordOverride("changes of the members: " + strings.Join(history.DescribeChangedMembers(want, live), ", ")); err != nil {
-		return err
-	}
-	return r.record(history.ClusterLine{T: "cluster", MembersLine: live, At: r.env.now()})
 }
 
 // reportDrift returns e, which ends the run. An abort only reports it, because abort is

@@ -12,13 +12,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/event"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Outcome is how a run ended.
@@ -102,18 +102,16 @@ func (r *runner) newFailure(err error) *Failure {
 			f.Subject = te.ds[0].Subject
 		}
 	}
-	f.GoOn, f.Spared = event.ChooseGoOn(r.state, r.needsAbort(err)), r.state.ListSpared()
+	f.Spared = r.state.ListSpared()
+	event.Advise(f, r.state, outcome.StatusOf(err), r.needsAbort(err))
 	switch back := r.state.WayBack; {
 	case back.State == history.WayBackDone:
 		f.WayBack = "done"
 	case back.IsUnfinished():
 		f.WayBack = "unfinished"
 	}
-	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
-		f.GoOn = ""
-	}
 	if r.env.Fleet.Mirror != nil {
-		f.GoOn = advice.Command("fleet", "status", r.env.Fleet.ID)
+		f.Advice, f.GoOn = "To see how the fleet run goes on:", advice.Command("fleet", "status", r.env.Fleet.ID)
 	}
 	f.Cause = r.scrub.String(f.Cause)
 	return f
@@ -121,11 +119,8 @@ func (r *runner) newFailure(err error) *Failure {
 
 // needsAbort reports whether a resume would fail with err again.
 func (r *runner) needsAbort(err error) bool {
-	if refusal, isRefusal := errors.AsType[*world.Refusal](err); isRefusal {
-		return slices.ContainsFunc(refusal.Failed, func(c world.Check) bool { return c.NeedsAbort })
-	}
 	findings, _ := errors.AsType[engine.Diagnostics](err)
-	return errors.Is(err, engine.ErrNeedsAbort) || slices.ContainsFunc(findings, r.isFinalCondition)
+	return evaluate.NeedsAbort(err) || slices.ContainsFunc(findings, r.isFinalCondition)
 }
 
 // isFinalCondition reports whether the error_message of a playbook's condition advises the abort of this run, and no

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/maxage"
@@ -103,8 +102,7 @@ func (x *taskRun) skipForeignMember(member, host string) error {
 		final:   true,
 		summary: fmt.Sprintf("%s%s was not added by this run", member, on),
 		detail: fmt.Sprintf("%s would change %s%s, which was added by somebody else after this run started. "+
-			"Nothing was changed.\n\nClose this run with %s. To change that member, start a new run.",
-			x.address, member, on, advice.Command("abort", x.env.Identity.ID)),
+			"To change that member, start a new run.", x.address, member, on),
 	}
 }
 

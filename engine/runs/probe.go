@@ -7,11 +7,9 @@ import (
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
-	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -53,13 +51,7 @@ func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
 	if e := x.planned[x.address]; e != nil && !planner.HasProvisionalProbe(e) {
 		return e, nil
 	}
-	copied, err := history.Replay(readState(x.runner, (*history.State).Lines)) // the plan adds lines of its own
-	if err != nil {
-		return nil, err
-	}
-	quiet := x.env
-	quiet.Looking = nil
-	rest, err := planner.MakeRest(ctx, x.runner.program, quiet.forPlan(), copied, next.Others{}, false)
+	rest, err := x.planRest(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +95,7 @@ func (x *taskRun) guardProbe(v *world.Verdict) error {
 		return &world.Refusal{Failed: []world.Check{{
 			ID: "can-start", NeedsAbort: true,
 			Text: "the member on " + host + " serves again, so the start of its replacement cannot be probed",
-			Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + ", and start a new run if you still want to replace the member",
+			Help: "start a new run if you still want to replace the member",
 		}}}
 	}
 	v.Interrupts = cmp.Or(v.Interrupts, evaluate.FindInterrupted(x.runner.program, &x.world.Cluster, host, world.Verdict{Stops: true}))

@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
-	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Why resuming is safe. A task without a line in the journal was not begun, because its
@@ -77,59 +76,13 @@ func (x *taskRun) takeRecorded(ctx context.Context) (cty.Value, error) {
 	return v, nil
 }
 
-// checkArguments compares the arguments of a finished change with those that it has now,
-// if the playbook or the inventory was edited since. They must be equal, because the change
-// is already made, unless checkEffects makes it again with its new arguments. An abort only
-// needs the results, and has to be possible whatever was edited.
+// checkArguments returns an error if an edit of the playbook or the inventory concerns a change that was sent.
 func (x *taskRun) checkArguments() error {
-	x.mu.Lock()
-	l, ok := x.state.Args[x.address]
-	x.mu.Unlock()
-	wasEdited := x.changesAccepted || x.inventoryChanged
-	isComparable := ok && len(l.Sensitive) == 0
-	if !wasEdited || !isComparable || x.aborting || x.inHook() {
-		return nil
-	}
-	before, err := l.Decode()
+	err := decide(x.runWalk, func(w next.Walk) next.Decision { return w.Arguments(x.t, x.address, x.scope, x.format) }).Err()
 	if err != nil {
-		return outcome.Errorf(ErrState, "arguments of %s: %w", x.address, err)
+		return engine.Tag(err, errOtherPlaybook)
 	}
-	_, s, _, ds := evaluate.TargetHost(x.t, x.scope)
-	if ds.HasErrors() {
-		return engine.Tag(ds, errOtherPlaybook)
-	}
-	now, ds := evaluate.BindArguments(x.t, s)
-	if ds.HasErrors() {
-		return engine.Tag(ds, errOtherPlaybook)
-	}
-	names := lists.Filter(evaluate.DifferingAttributes(before, now), func(name string) bool { return now.GetAttr(name).IsWhollyKnown() })
-	switch {
-	case len(names) == 0:
-		return nil
-	case x.changesAccepted:
-		return outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task was run with %s = %s, and the playbook now has %s", names[0],
-			x.format(before.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
-	case x.isMadeAgain():
-		return nil
-	}
-	return outcome.Errorf(errOtherPlaybook, "the inventory has changed since the run was started: the task was run with %s = %s, which would now be %s; "+
-		"close this run with etcdplay abort, and start a new one", names[0],
-		x.format(before.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
-}
-
-// isMadeAgain reports whether checkEffects compares the finished change with the present
-// arguments before the run does anything new on its host: see the comment in
-// lost_effects.go.
-func (x *taskRun) isMadeAgain() bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.place != engine.InPhase || x.state.Phases[x.key].State != history.PhaseBegun || !x.t.Type.Lasting() || x.state.Done[x.address].Host == "" {
-		return false
-	}
-	after := x.ph.Tasks[slices.Index(x.ph.Tasks, x.t)+1:]
-	return !slices.ContainsFunc(after, func(t *engine.Task) bool {
-		return !t.Type.Lasting() && t.Type.Effect != engine.Read && x.state.HasBegun(x.prefix+"task."+t.Name)
-	})
+	return nil
 }
 
 // readWith calls read with the host, the arguments and the timeout of a finished read, and returns its results.
@@ -274,8 +227,9 @@ func (x *taskRun) intendedArguments(l history.IntentLine) (cty.Value, error) {
 		return x.plain, nil
 	}
 	if names := evaluate.DifferingAttributes(args, x.plain); len(names) > 0 {
-		return cty.NilVal, outcome.Errorf(ErrDrift, "the task was started with %s = %s, and now it is %s", names[0],
+		err := outcome.Errorf(ErrDrift, "the task was started with %s = %s, and now it is %s", names[0],
 			x.format(args.GetAttr(names[0])), x.format(x.args.GetAttr(names[0])))
+		return cty.NilVal, engine.Tag(err, engine.ErrNeedsAbort)
 	}
 	attrs := x.plain.AsValueMap() // also arguments that came with a later release than the run's
 	maps.Copy(attrs, args.AsValueMap())

@@ -32,6 +32,10 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 	if m.start.Title != "" {
 		m.warn(m.start.Warning())
 	}
+	if opts.Plan != nil {
+		doubtful, _ := opts.Plan.FirstObstacle()
+		m.ahead.isClear = doubtful == nil
+	}
 	m.losses = slices.Concat(m.state.Head.Losses, opts.Losses)
 	return m.run(ctx)
 }
@@ -120,7 +124,7 @@ func (r *runner) acceptChanges(accept bool) error {
 	if err != nil || len(other) == 0 {
 		return err
 	}
-	r.changesAccepted = true
+	r.edits.Playbook = true
 	return r.recordOverride("changes of " + prose.List(other))
 }
 
@@ -129,7 +133,7 @@ func (r *runner) acceptChanges(accept bool) error {
 func (r *runner) findChanges(accept bool) ([]string, error) {
 	h, p := r.state.Head, r.program
 	var other []string
-	r.inventoryChanged = h.Inventory != p.Inventory
+	r.edits.Inventory = h.Inventory != p.Inventory
 	if r.state.End != nil || r.outside.TakenOverBy != nil {
 		return nil, nil // only hooks are left
 	}
@@ -229,7 +233,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 			name := prefix + "task." + t.Name
 			hadNoRounds := r.state.HadNoRounds(name) && t.Looping()
 			beginsAgain := slices.Contains(recorded.Tasks, name)
-			known[name] = staysSkipped || hadNoRounds || beginsAgain
+			known[name] = staysSkipped || hadNoRounds || beginsAgain || r.state.IsOutOfOrder(name)
 			at[name] = len(names)
 			names = append(names, name)
 			if l, ok := r.state.Done[name]; ok && l.Type != t.Type.Name {
@@ -255,6 +259,8 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 			return nil
 		case !ok:
 			return outcome.Errorf(ErrDrift, "%s was started, and the playbook no longer has it", base)
+		case r.state.IsOutOfOrder(base):
+			return nil
 		case i < latest:
 			return outcome.Errorf(ErrDrift, "%s was run after %s, and in the changed playbook it comes before it", base, names[latest])
 		}

@@ -33,7 +33,7 @@ import (
 // opts.AcceptDrift is set. With a nil plan nothing is compared.
 func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOptions) Outcome {
 	r := newRunner(p, env, opts.Stop, opts.Scrub)
-	r.acceptDrift = opts.AcceptDrift
+	r.acceptDrift, r.ahead.isClear = opts.AcceptDrift, true
 	if plan != nil {
 		r.losses = plan.Losses
 		r.silentHosts = listSilentHosts(plan)
@@ -159,6 +159,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 	r := &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, state: history.NewState(), began: env.now(),
 		world: &world.World{Hosts: map[string]*world.Host{}}, phaseOf: map[string]*runPhase{},
+		ahead: lookAhead{ownIDs: map[string]bool{}},
 	}
 	r.watch = r.newWatch()
 	return r

@@ -87,6 +87,8 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 			code, summary = outcome.CodeDrift, "Changed since the plan"
 			if errors.Is(te.err, errLostResult) {
 				summary = "A result is lost"
+			} else if errors.Is(te.err, errObstacleAhead) {
+				summary = "A later task would fail"
 			}
 		case UnknownEnd:
 			code, summary = outcome.CodeEffect, "Effect unknown"

@@ -22,6 +22,7 @@ type runWalk struct {
 	prefix  string       // of addresses
 	back    *wayBackWalk // nil unless the program is a way back, or is called by one
 
+	sources            []string // see next.Walk
 	isCalledByRollback bool
 	runsNothingAgain   bool // see mayRunAgain
 }
@@ -103,7 +104,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		}
 	}
 	if d.Action == next.Begin || d.Action == next.BeginAgain {
-		if err := p.recordState(history.PhaseBegun, nil); err != nil {
+		if err := p.recordBeginning(); err != nil {
 			return err
 		}
 	}
@@ -187,6 +188,15 @@ func (p *runPhase) emitEnd(status Status) {
 	}
 	p.shown = false
 	p.emit(Event{Kind: PhaseEnd, Phase: p.ph.Name, Address: p.prefix + "phase." + p.ph.Name, Status: status})
+}
+
+// recordBeginning records that the phase begins, and what stays done of a failed attempt.
+func (p *runPhase) recordBeginning() error {
+	l := decide(p.runWalk, func(w next.Walk) history.PhaseLine {
+		return w.Begin(p.ph, next.Present{Types: p.env.Types, Cluster: &p.world.Cluster})
+	})
+	l.At = p.env.now()
+	return p.record(l)
 }
 
 // recordState records the state of the phase.

@@ -39,7 +39,7 @@ func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 	if err != nil {
 		return cty.NilVal, err
 	}
-	if x.changesAccepted {
+	if x.edits.Playbook {
 		if err := x.checkDoneTasks(w.program, w.prefix); err != nil {
 			return cty.NilVal, engine.Tag(err, errOtherPlaybook)
 		}
@@ -64,7 +64,10 @@ func (x *taskRun) enterCall() (*runWalk, error) {
 	for _, in := range program.Inputs {
 		x.scrub.AddValue(in.Value)
 	}
-	return &runWalk{runner: x.runner, program: program, prefix: x.address + "/", back: x.back, isCalledByRollback: x.rollsBack()}, nil
+	return &runWalk{
+		runner: x.runner, program: program, prefix: x.address + "/", back: x.back,
+		sources: x.position().ListSources(x.t), isCalledByRollback: x.rollsBack(),
+	}, nil
 }
 
 // evalCallResults returns the outputs of a called playbook as the results of its call.

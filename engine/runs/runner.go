@@ -33,35 +33,31 @@ import (
 // runner is the part of a run that this process carries out. The fields below mu are shared
 // by the rounds of a parallel task.
 type runner struct {
-	env         Env
-	program     *engine.Program
-	planned     map[string]*Entry // the plan that was shown; nil if none was
-	silentHosts []string          // for which that plan has waited in vain
-	dir         string            // of the run
-	acceptDrift bool
-	aborting    bool
-	identities  []map[string]cty.Value // see noteIdentity
-	// changesAccepted: the playbook has changed since the run was begun, and the operator
-	// has accepted that.
-	changesAccepted bool
-	// inventoryChanged: the inventory has changed since the run was begun, perhaps only in
-	// what does not concern the run.
-	inventoryChanged bool
-	stop             <-chan struct{}
-	scrub            *Scrubber
-	by               string // who runs this process
-	began            time.Time
-	outside          next.Others
-	start            next.Decision // of a resume or an abort
-	despiteEnd       answeredOnce  // see confirmDespiteEnd
-	losses           []engine.Loss // that the operator has to confirm before the first task
-	hooks            *hooks.Runner
-	hookRounds       roundGroups
-	notes            *runnote.Keeper
-	confirming       sync.Mutex   // the rounds of a parallel task ask about a loss only once
-	declined         declinedLoss // guarded by confirming
-	lossQuestions    atomic.Int32 // how many were asked; each makes earlier observations out of date
-	first            sync.Map     // by address, the *observe.Observation that was begun before its task; nil once the task has begun
+	env           Env
+	program       *engine.Program
+	planned       map[string]*Entry // the plan that was shown; nil if none was
+	silentHosts   []string          // for which that plan has waited in vain
+	dir           string            // of the run
+	acceptDrift   bool
+	aborting      bool
+	identities    []map[string]cty.Value // see noteIdentity
+	edits         next.Edits
+	ahead         lookAhead
+	stop          <-chan struct{}
+	scrub         *Scrubber
+	by            string // who runs this process
+	began         time.Time
+	outside       next.Others
+	start         next.Decision // of a resume or an abort
+	despiteEnd    answeredOnce  // see confirmDespiteEnd
+	losses        []engine.Loss // that the operator has to confirm before the first task
+	hooks         *hooks.Runner
+	hookRounds    roundGroups
+	notes         *runnote.Keeper
+	confirming    sync.Mutex   // the rounds of a parallel task ask about a loss only once
+	declined      declinedLoss // guarded by confirming
+	lossQuestions atomic.Int32 // how many were asked; each makes earlier observations out of date
+	first         sync.Map     // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
 	assumed sync.Map // the addresses for which Env.AssumeDone has been used
 	answers []string // the flags that repeat the operator's decisions on commands and results; guarded by confirming

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -70,7 +69,7 @@ func (x *taskRun) checkReturned() []world.Check {
 	return []world.Check{{
 		ID:   "Q7",
 		Text: m.Label() + state + ", but this run would stop it and remove it as failed",
-		Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + "; to remove the member anyway, start a new run with even_if_healthy",
+		Help: "to remove the member anyway, start a new run with even_if_healthy",
 
 		NeedsAbort: true,
 	}}

@@ -37,7 +37,7 @@ func TestAcceptedChangesAreForWhatIsToCome(t *testing.T) {
 		}, "task.b was run after task.a, and in the changed playbook it comes before it"},
 		{"other arguments", func(b *bench) []*engine.Task {
 			return []*engine.Task{b.add("a", "z &"), b.add("b", "b"), inner(b, b.add("c", "c"), b.add("d", "d"))}
-		}, `the task was run with key = "a", and the playbook now has "z &"`},
+		}, `the task was run with key = "a", which would now be "z &"`},
 		{"gone from the called one", func(b *bench) []*engine.Task {
 			return []*engine.Task{b.add("a", "a"), b.add("b", "b"), inner(b, b.add("d", "d"))}
 		}, `task.join["x"]/task.c was started, and the playbook no longer has it`},

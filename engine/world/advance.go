@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Find returns the member that a task refers to: the one with this ID. An empty ID is
@@ -185,4 +186,19 @@ func InitialCluster(members []Member) string {
 		}
 	}
 	return strings.Join(parts, ",")
+}
+
+// WithStarted returns a copy of the model in which every member serves that may only be starting, because its unit is not
+// known to be stopped. unitOn names the member's unit on a host.
+func (w *World) WithStarted(unitOn func(host string) string) *World {
+	later := w.Clone()
+	for i := range later.Cluster.Members {
+		m := &later.Cluster.Members[i]
+		if h := w.Hosts[m.Host]; h != nil && (h.Units[unitOn(m.Host)] == "stopped" || h.Units[unitOn(m.Host)] == "masked") {
+			continue
+		}
+		m.Name = cmp.Or(m.Name, m.Given, m.ID)
+		m.Health, m.Why, m.Silent, m.Lag, m.Connected = Healthy, "", false, 0, time.Hour
+	}
+	return later
 }

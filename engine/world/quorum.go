@@ -134,7 +134,7 @@ func (c *Cluster) StillLost() Check {
 		q.Holds = false
 		q.NeedsAbort = true
 		q.Text = "the cluster has a quorum again: " + b.String()
-		q.Help = "the cluster needs no recovery: close this run with `etcdplay abort`, and replace the individual members that are down (replace-member)"
+		q.Help = "the cluster needs no recovery: replace the individual members that are down (replace-member)"
 	}
 	return q
 }

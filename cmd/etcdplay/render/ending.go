@@ -173,19 +173,9 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		fmt.Fprintf(&b, incomplete, "they are not retried, so do their work manually", strings.Join(f.NotRetried, ", "))
 	}
 	if f.GoOn != "" {
-		how := r.describeRest(f) + " Fix the cause, then continue with:"
-		closes := len(f.Spared) > 0 || strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
-		switch {
-		case f.WayBack == "done":
-			how = "The run was rolled back, so it cannot be resumed. Fix the cause, and start a new run. To close this one:"
-		case f.WayBack == "unfinished":
-			how = "The rollback of the run has started, but is not finished. Fix the cause, then finish the rollback with:"
-		case len(f.Spared) > 0:
-			how = fmt.Sprintf("Skipped, because another run has added a member there: %s. This run has nothing left to do there. To close it:", strings.Join(f.Spared, ", "))
-		case closes:
-			how = r.describeRest(f) + " This run cannot continue. To close it:"
-		case ev.Status == runs.Interrupted:
-			how = r.describeRest(f) + " To continue:"
+		how, closes := f.Advice, strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
+		if f.WayBack == "" && len(f.Spared) == 0 {
+			how = r.describeRest(f) + " " + how
 		}
 		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
 		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {

@@ -252,6 +252,14 @@ func PlanRecords(p *runs.Plan, now time.Time) []Record {
 	return rs
 }
 
+// RefusedResume is the end of a resume that its plan has refused.
+func RefusedResume(p *runs.Plan, now time.Time) Record {
+	return Record{
+		Level: "error", Message: p.Advice + " " + p.GoOn, Timestamp: now, Type: "summary", Run: p.Identity.ID, Status: string(runs.Refused),
+		Failure: &FailureRecord{Task: p.Failed[0].Task, Range: p.Failed[0].Subject, Cause: p.Failed[0].Detail, GoOn: p.GoOn},
+	}
+}
+
 func headlineRecord(p *runs.Plan) map[string][]string {
 	m := map[string][]string{}
 	for _, f := range Headline(p) {

@@ -24,6 +24,15 @@ func CallPath(address string) string {
 	return address[:end]
 }
 
+// OutermostCall returns the round of the program with a prefix to which an address belongs: `task.join["b"]` of
+// `task.join["b"]/task.add`.
+func OutermostCall(address, prefix string) string {
+	for len(CallPath(address)) > len(prefix) {
+		address = strings.TrimSuffix(CallPath(address), "/")
+	}
+	return address
+}
+
 // TaskName returns the name of a task in its own playbook: "add" of `task.join["b"]/task.add`, and
 // "stop" of `task.stop["a"]`.
 func TaskName(address string) string {

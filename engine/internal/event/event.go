@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/managed"
 	"github.com/etcdplay/etcdplay/engine/internal/next"
@@ -59,6 +58,7 @@ type Failure struct {
 	Owing   []string      // addresses of those that should have changed something and failed; resume runs them first
 	Spared  []string      // addresses of those that were skipped because another run has added the member; GoOn closes the run then
 	GoOn    string        // the command that continues the run; "" if there is none
+	Advice  string        // the sentence before GoOn
 	WayBack string        // "done" or "unfinished" if the run has turned back; GoOn then closes it, or finishes the way back
 	IsDown  bool          // no quorum answered when the run stopped
 	Earlier []string      // addresses of the tasks with which earlier processes have changed something, the oldest first
@@ -103,12 +103,16 @@ type Question struct {
 	Done string
 }
 
-// ChooseGoOn returns Failure.GoOn; see next.Advise.
-func ChooseGoOn(s *history.State, needsAbort bool) string {
-	if next.Advise(s, needsAbort).Action == next.Close {
-		return advice.Command("abort", s.Head.ID)
+// Advise sets how to go on after a process has stopped with a status; see next.Advise.
+func Advise(f *Failure, s *history.State, status outcome.Status, needsAbort bool) {
+	obstacle := next.Fixable
+	if needsAbort {
+		obstacle = next.Final
+	} else if status == outcome.Interrupted {
+		obstacle = next.Interruption
 	}
-	return advice.Command("resume", s.Head.ID)
+	advice := next.Advise(s, obstacle)
+	f.Advice, f.GoOn = advice.Sentence, advice.Command
 }
 
 // Inform returns the event that shows a playbook's message. task is any event of the task that has the message.

@@ -337,9 +337,9 @@ func (f *Follower) takeStop(l history.StopLine) []Event {
 		evs = append(evs, f.endPhase(address, address[len(evaluate.CallPath(address))+len("phase."):], l.Status, l.At))
 	}
 	f.ended, f.code = true, exitCode(l)
-	return append(evs, f.summary(l.At, l.Status, &Failure{
-		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: ChooseGoOn(f.state, l.NeedsAbort),
-	}))
+	failure := &Failure{Address: l.Task, Host: l.Host, Cause: l.Message}
+	Advise(failure, f.state, l.Status, l.NeedsAbort)
+	return append(evs, f.summary(l.At, l.Status, failure))
 }
 
 // exitCode returns the exit code of the process. Older releases have not recorded it.

@@ -131,15 +131,27 @@ func (f *State) DescribeChanges(except []string) (notes []string) {
 		if told[l.Task] || l.Place != engine.InPhase || evaluate.IsHook(l.Task) {
 			continue
 		}
-		cleaned := slices.ContainsFunc(f.Attempts[i:], func(a Attempt) bool {
-			return a.Done != nil && a.Done.Changed && a.Done.Place != engine.InPhase
-		})
-		if cleaned {
-			how += "; the rescue of its phase may have undone it"
-		}
+		how += describeCleanup(*l, f.Attempts[i:])
 		told[l.Task], notes = true, append(notes, l.describe()+how)
 	}
 	return notes
+}
+
+// describeCleanup says whether a cleanup task among the later attempts may have undone a change.
+func describeCleanup(change DoneLine, later []Attempt) string {
+	hasRun := func(fits func(DoneLine) bool) bool {
+		return slices.ContainsFunc(later, func(a Attempt) bool {
+			isCleanup := a.Done != nil && a.Done.Changed && a.Done.Place != engine.InPhase
+			return isCleanup && (change.Members == nil || a.Done.Members != nil) && fits(*a.Done)
+		})
+	}
+	switch {
+	case hasRun(func(l DoneLine) bool { return l.Place == engine.InRescue }):
+		return "; the rescue of its phase may have undone it"
+	case hasRun(func(l DoneLine) bool { return l.Type == change.Type }):
+		return "; an always task may have undone it"
+	}
+	return ""
 }
 
 // joinHosts gives the rounds of a task on several hosts one line, in the place of the first.

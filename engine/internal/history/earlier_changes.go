@@ -10,9 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 )
 
-// A phase with cleanup tasks begins again after a failure, because the run journal cannot tell what they have undone:
-// any command may undo any other. So each task observes again. If it finds its own earlier change still in place,
-// it reports that change, and the tasks that depend on it run as they would have without the failure.
+// When a phase begins again, each of its tasks that does not stay done observes again. If it finds its own earlier change
+// still in place, it reports that change, and the tasks that depend on it run as they would have without the failure.
 
 // rememberChanges notes the changes that these tasks have made, including those whose check failed afterwards.
 func (f *State) rememberChanges(tasks []string) {

@@ -86,6 +86,10 @@ type PhaseLine struct {
 	At      time.Time  `json:"at"`
 	// Remembers has those of Tasks whose changes the next attempt remembers. Older releases remembered none.
 	Remembers []string `json:"remembers,omitempty"`
+	// Keeps has the tasks and rounds up to the last achievement of a phase that begins again. They stay done, apart from
+	// those in Repeats, and so do the choices that they have made. See next/achievements.go.
+	Keeps   []string `json:"keeps,omitempty"`
+	Repeats []string `json:"repeats,omitempty"`
 }
 
 // PhaseState is how far a phase has come.

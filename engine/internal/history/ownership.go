@@ -33,7 +33,7 @@ func (f *State) noteMembersChange(task string, l *MembersLine) {
 		for _, m := range l.Members {
 			known := slices.ContainsFunc(f.Members.Members, func(old memberLine) bool { return old.ID == m.ID })
 			if _, own := f.Own[m.ID]; !own && !known {
-				f.Own[m.ID] = task
+				f.Own[m.ID], f.addedAt[m.ID] = task, len(f.Attempts)-1
 			}
 		}
 	}
@@ -139,8 +139,10 @@ func DescribeKept(m *world.Member) string {
 }
 
 // findMember returns the member with an ID as a playbook has it; nil if there is none.
-func findMember(c *world.Cluster, id string) *world.Member {
-	return c.Member(strings.TrimLeft(strings.TrimPrefix(strings.ToLower(id), "0x"), "0"))
+func findMember(c *world.Cluster, id string) *world.Member { return c.Member(canonicalID(id)) }
+
+func canonicalID(id string) string {
+	return strings.TrimLeft(strings.TrimPrefix(strings.ToLower(id), "0x"), "0")
 }
 
 // DescribeMember names a member with what helps to find out who added it.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -92,10 +93,18 @@ func (f *State) IsAssumedDone(t *engine.Task, address string, named []string) bo
 }
 
 // AssumeRescued is for a plan. It applies the line that ends the rescue of a phase, and assumes that the rescue has
-// settled and undone all of the phase's tasks.
+// settled all of the phase's tasks. What it leaves in place is decided when the phase begins again.
 func (f *State) AssumeRescued(failed PhaseLine) {
 	f.addPhase(failed)
 	deleteTasks(f.Open, failed.Tasks)
 	deleteTasks(f.Done, failed.Tasks)
-	delete(f.Failed, failed.Key)
+	past := f.Failed[failed.Key]
+	past.isAssumedRescued = true
+	f.Failed[failed.Key] = past
+}
+
+// IsRefusedAgain reports whether the last process was refused at the same task, and for the same cause, as the one before it.
+func (f *State) IsRefusedAgain() bool {
+	now, before := f.Stop, f.previousStop
+	return now != nil && before != nil && now.Status == outcome.Refused && now.Task == before.Task && now.Message == before.Message
 }

@@ -67,6 +67,8 @@ type State struct {
 	unrecordedFrom    []int                // the first lines of the processes that have not recorded their repeated readings
 	subjects          map[string]subject   // of the last change that each round has sent
 	begunAt           map[string]int       // the line at which each change or loop was begun, since its phase began last
+	addedAt           map[string]int       // the index in Attempts of the change that has added each own member
+	unordered         map[string]bool      // see IsOutOfOrder
 	lines             []json.RawMessage
 	sent              map[string]sending
 	doneBy            map[string]int // the number of the process that has written each line of Done
@@ -83,6 +85,7 @@ func NewState() *State {
 		traces: map[string]trace{}, earlier: map[string]Attempt{}, touchedLoops: map[string][]string{},
 		previous: map[string]failedPhase{}, sent: map[string]sending{}, doneBy: map[string]int{},
 		readings: map[string][]reading{}, begunAt: map[string]int{}, subjects: map[string]subject{}, discarded: map[string]bool{},
+		addedAt: map[string]int{}, unordered: map[string]bool{},
 	}
 }
 

@@ -20,10 +20,14 @@ import (
 
 // failedPhase is what is recorded about the tasks of a phase when it fails.
 type failedPhase struct {
-	line  PhaseLine // that has ended the attempt
-	done  map[string]DoneLine
-	order []string
-	loops map[string][]string
+	line    PhaseLine // that has ended the attempt
+	done    map[string]DoneLine
+	order   []string
+	loops   map[string][]string
+	answers map[string]AnswerLine
+	phases  map[string]PhaseLine // of the playbooks that it calls
+	// isAssumedRescued says that a plan has come past the rest of the rescue.
+	isAssumedRescued bool
 	// These are set when the phase begins again.
 	traces  map[string]trace
 	begunAt map[string]int
@@ -42,6 +46,7 @@ func (f *State) changeState(l, before PhaseLine) {
 		f.ageCleanups(before.Tasks, 1)
 		previous.traces = deleteTasks(f.traces, before.Tasks)
 		previous.begunAt = deleteTasks(f.begunAt, before.Tasks)
+		f.keepAchieved(l, previous)
 		f.previous[l.Key] = previous
 		delete(f.Failed, l.Key)
 	case l.State == PhaseFailed && before.State == PhaseBegun: // the attempt is withdrawn
@@ -70,8 +75,7 @@ func (f *State) forgetPhase(l PhaseLine) {
 		return stays || !evaluate.BelongsTo(address, l.Tasks)
 	})
 	f.rememberTouchedLoops(past.loops)
-	deleteTasks(f.Answers, l.Tasks)
-	deleteTasks(f.Phases, l.Tasks)
+	past.answers, past.phases = deleteTasks(f.Answers, l.Tasks), deleteTasks(f.Phases, l.Tasks)
 	for address := range still {
 		if d, ok := past.done[address]; ok {
 			f.Done[address] = d
@@ -90,6 +94,8 @@ func (f *State) restorePhase(key string) {
 		f.Done[address] = past.done[address]
 	}
 	maps.Copy(f.Loops, past.loops)
+	maps.Copy(f.Answers, past.answers)
+	maps.Copy(f.Phases, past.phases)
 	delete(f.Failed, key)
 }
 
@@ -113,7 +119,7 @@ func (f *State) FollowsUnfinishedRescue(ph *engine.Phase, prefix, key string) bo
 func (f *State) WithdrawalOf(key string) PhaseLine { return f.previous[key].line }
 
 func (p failedPhase) owesCleanup(ph *engine.Phase, prefix string) bool {
-	return slices.ContainsFunc(slices.Concat(ph.Rescue, ph.Always), func(t *engine.Task) bool {
+	return !p.isAssumedRescued && slices.ContainsFunc(slices.Concat(ph.Rescue, ph.Always), func(t *engine.Task) bool {
 		return evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) && !p.hasEnded(t, prefix+"task."+t.Name)
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
@@ -49,8 +48,8 @@ func (w Walk) refuseCondition(kept []keptResult, refersTo func(reading string) b
 	k := lists.Find(kept, func(k keptResult) bool { return k.namesMember() && refersTo(k.reading.Name) })
 	return Decision{Action: Refuse, Reason: fmt.Sprintf(
 		"%s.%s was %q when %s began, and has changed since. This condition depends on it, and may be meant for "+
-			"the same host, so the run stops here. Close this run with %s, and start a new run",
-		w.addressOf(k.reading), k.result, k.value.AsString(), k.by, advice.Inline("abort", w.State.Head.ID))}
+			"the same host, so the run stops here",
+		w.addressOf(k.reading), k.result, k.value.AsString(), k.by)}
 }
 
 // listChecks returns the preconditions of a task, and its condition if it is an assertion.

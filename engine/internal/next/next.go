@@ -7,9 +7,12 @@
 //	Start                once: is there a walk at all?
 //	Walk.BeforePhase     for each phase: does the way back come first?
 //	Walk.Phase           is it skipped, begun or continued, or does its rescue come first? See also Walk.AfterRescue.
+//	Walk.Begin           if it begins again: what has it achieved, and what runs again?
 //	Walk.Task            for each task of the phase: does an abort stop here?
 //	Walk.Round           for each round, also of a cleanup: is it restored, settled or run?
 //	Walk.KeepChoices     which results keep the value with which a change has begun? See also Walk.Conditions.
+//	Walk.Arguments       does a change that was sent still fit the files?
+//	Walk.Removal         may the round remove this member?
 //	Walk.AfterTasks      does an abort stop here?
 //	Walk.AfterStop       if the tasks have stopped: do rescue and always run? Walk.JudgeOpenChanges comes first.
 //	Walk.AfterPhase      if the phase has stopped: does the way back follow?
@@ -101,6 +104,11 @@ type Walk struct {
 	Aborts  bool   // the process is an abort
 	// InWayBack says that the program is a way back, or is called by one.
 	InWayBack bool
+	// RollsBack says that a cleanup task has called the program.
+	RollsBack bool
+	// Sources has the addresses of the tasks whose results may reach the variables of a called program.
+	Sources []string
+	Edits   Edits
 }
 
 // Closes reports whether the walk ends where the run had stopped. A hook and a way back run to their end, also in an abort.

@@ -78,25 +78,6 @@ func EndAbort(s *history.State, cause Cause) Decision {
 		"Fix the cause if you can. " + again + " tries again, and closes the run even if it has to skip the cleanup."}
 }
 
-// Advise decides which command the operator is told after a process has stopped. needsAbort says that a resume
-// would meet the same error.
-//
-//   - Continue: resume.
-//   - Close: abort.
-func Advise(s *history.State, needsAbort bool) Decision {
-	switch {
-	case s.WayBack.State == history.WayBackDone:
-		return Decision{Action: Close, Reason: "the run was rolled back"}
-	case s.WayBack.IsUnfinished():
-		return Decision{Action: Continue, Reason: "the way back has to be finished"}
-	case len(s.ListSpared()) > 0:
-		return Decision{Action: Close, Reason: "another run has added the member"}
-	case needsAbort:
-		return Decision{Action: Close, Reason: "the error is final"}
-	}
-	return Decision{Action: Continue, Reason: "the cause can be fixed"}
-}
-
 // followsFailedAbort reports whether the process before this one was an abort that ended with an error of its own.
 func followsFailedAbort(s *history.State) bool {
 	operation, stop := s.PreviousProcess()

@@ -41,6 +41,7 @@ func causeOf(closed error) next.Cause {
 }
 
 func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
+	first := len(w.plan.Entries)
 	d, err := w.planEarlierAttempt(ctx, ph, s)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, s *engine.Sc
 		return nil
 	}
 	if d.Action == next.Begin || d.Action == next.BeginAgain {
-		w.assumeState(ph, history.PhaseBegun)
+		w.assumeBeginning(ph, w.plan.Entries[first:])
 	}
 	if perhaps && !w.perhaps {
 		defer w.beginDoubt()()

@@ -30,9 +30,12 @@ type Plan struct {
 	// a refusal, an unreachable host. Entries ends there.
 	Failed engine.Diagnostics
 	Notes  engine.Diagnostics // warnings
+	// GoOn is the command that leads on if a resume is refused, and Advice is the sentence before it.
+	Advice, GoOn string
 
-	cause    error   // why Failed is set, for the exit code; nil if it is not
-	rejected []Entry // tasks whose results fail their postconditions
+	cause    error     // why Failed is set, for the exit code; nil if it is not
+	obstacle *Obstacle // see FindCertainObstacle
+	rejected []Entry   // tasks whose results fail their postconditions
 }
 
 // ListEvaluated returns the entries, the changes in their outlines, and the tasks whose results only a finding may
@@ -192,6 +195,7 @@ type Entry struct {
 	hidesMembers bool // it may add or remove members that the model cannot identify
 
 	probeIsProvisional bool // see HasProvisionalProbe
+	isRefusedForGood   bool // see planWalk.isRefusedForGood
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
@@ -41,6 +43,7 @@ type Env struct {
 	// Report is called when the observation for an entry begins. It may set Say and Progress.
 	Report func(Entry, *engine.Look) (end func())
 
+	Types           []*engine.Type // see runs.Env
 	AssumeDone      []string       // see runs.Env
 	GuardNeighbours NeighbourGuard // may be nil
 }
@@ -98,9 +101,19 @@ func (m *planner) hasSilenceEnded(ctx context.Context) bool {
 	})
 }
 
-// MakeRest plans the rest of a past run: its resume or, with aborts, its abort. It applies to past the lines that the run would write.
-func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.State, others next.Others, aborts bool) (*Plan, error) {
-	start := next.Start(past, aborts, others)
+// Past is a run of which the rest is planned.
+type Past struct {
+	State  *history.State // the plan applies to it the lines that the run would write
+	Others next.Others
+	Edits  next.Edits
+	Aborts bool
+	Format func(cty.Value) string // writes a value for the operator
+}
+
+// MakeRest plans the rest of a past run: its resume, or its abort.
+func MakeRest(ctx context.Context, p *engine.Program, env Env, run Past) (*Plan, error) {
+	past := run.State
+	start := next.Start(past, run.Aborts, run.Others)
 	if err := start.Err(); err != nil {
 		return nil, err
 	}
@@ -108,7 +121,7 @@ func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.Sta
 		return nil, err
 	}
 	m := newPlanner(p, env)
-	m.resumed = &pastRun{start: start, dead: map[string]error{}, aborts: aborts}
+	m.resumed = &pastRun{start: start, dead: map[string]error{}, aborts: run.Aborts, edits: run.Edits, format: run.Format}
 	m.past = past
 	return m.make(ctx, p)
 }
@@ -171,6 +184,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if err != nil && !errors.Is(err, errPlanned) && !errors.Is(err, errClosed) {
 		return nil, err
 	}
+	m.refuseAtObstacle()
 	m.planOutlines()
 	m.planProbes()
 	if err := m.planHooks(ctx); err != nil {
@@ -294,13 +308,21 @@ type planWalk struct {
 	prefix    string // of addresses: "" or `task.join["b"]/`
 	depth     int
 	number    int
-	perhaps   bool // whether the program runs at all is not known
-	inWayBack bool // see next.Walk
+	perhaps   bool     // whether the program runs at all is not known
+	inWayBack bool     // see next.Walk
+	rollsBack bool     // likewise
+	sources   []string // likewise
 }
 
 // position returns the walk as the decisions see it.
 func (w *planWalk) position() next.Walk {
-	return next.Walk{State: w.past, Program: w.program, Prefix: w.prefix, Aborts: w.isAbort(), InWayBack: w.inWayBack}
+	at := next.Walk{
+		State: w.past, Program: w.program, Prefix: w.prefix, Aborts: w.isAbort(), InWayBack: w.inWayBack, RollsBack: w.rollsBack, Sources: w.sources,
+	}
+	if w.resumed != nil {
+		at.Edits = w.resumed.edits
+	}
+	return at
 }
 
 func (w *planWalk) closes() bool { return w.position().Closes() }

@@ -18,9 +18,12 @@ import (
 
 // pastRun is an earlier run, for the plan of its resume or abort.
 type pastRun struct {
-	start  next.Decision
-	dead   map[string]error // hosts that did not answer, by name; "" is the cluster
-	aborts bool
+	start    next.Decision
+	dead     map[string]error // hosts that did not answer, by name; "" is the cluster
+	aborts   bool
+	edits    next.Edits
+	format   func(cty.Value) string
+	hasDoubt bool // see noteObstacle
 	// doubtful has the tasks that would fail in the present state, with their losses.
 	doubtful []Entry
 }
@@ -30,6 +33,12 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	f := w.past
 	action := w.position().Round(t, r.Address, place).Action
 	isOpen := action == next.Settle
+	begun, before := len(w.plan.Entries), w.changed
+	if err := w.position().Arguments(t, r.Address, r.Scope, w.resumed.format).Err(); err != nil && action != next.Run && action != next.Close {
+		w.number++
+		_ = w.refuseDecided(engine.Tag(err, errEdited), t, r.Address, nil) // the next line takes the failure up
+		return w.planDoubtful(t, r, place, begun, before), nil
+	}
 	switch {
 	case action == next.Restore, action == next.Provide:
 		v, isRecorded := w.planRecorded(t, r, f.Done[r.Address], place)
@@ -44,7 +53,6 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	case isOpen && w.closes() && place == engine.InPhase:
 		return w.planClosingRound(t, r, place), nil
 	}
-	begun, before := len(w.plan.Entries), w.changed
 	v, err := w.planFreshRound(ctx, t, r, place, perhaps)
 	if err != nil && !errors.Is(err, errPlanned) {
 		return cty.NilVal, err
@@ -74,6 +82,11 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate
 	return cty.ObjectVal(attrs), nil
 }
 
+// refuseDecided stops the plan at a round that package next has refused.
+func (w *planWalk) refuseDecided(err error, t *engine.Task, address string, at engine.Expr) error {
+	return w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeDrift, "Changed since the run stopped", evaluate.Sentence(err.Error()), address, at))
+}
+
 // planDoubtful adds the entry of a task that would fail in the present state. Its results
 // are known only during the run.
 func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.Place, begun int, before bool) cty.Value {
@@ -82,7 +95,6 @@ func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.P
 		why = prose.OneLine(w.plan.Failed[0].Detail)
 	}
 	isPremature := w.awaitsFirstAnswer(w.plan.cause)
-	w.plan.Failed, w.plan.cause = nil, nil
 	if len(w.plan.Entries) == begun {
 		e := w.newEntry(t, r.Address, place)
 		w.number-- // it was counted when it was planned
@@ -90,6 +102,10 @@ func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.P
 		e.Host, _, _, _ = evaluate.TargetHost(t, r.Scope) // "" if it is not known
 		w.plan.Entries = append(w.plan.Entries, *e)
 	}
+	if !isPremature {
+		w.noteObstacle(t, begun)
+	}
+	w.plan.Failed, w.plan.cause = nil, nil
 	e := &w.plan.Entries[begun]
 	e.Later, e.Doubt = true, why
 	if isPremature {
@@ -156,6 +172,24 @@ func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, s
 		Tasks: evaluate.ListRepeated(ph, w.prefix), Remembers: evaluate.ListRemembered(ph, w.prefix),
 	})
 	return nil
+}
+
+// assumeBeginning applies the line with which a phase begins. cleanup has the entries that finish its rescue first.
+func (w *planWalk) assumeBeginning(ph *engine.Phase, cleanup []Entry) {
+	if w.resumed == nil {
+		return
+	}
+	now := next.Present{Types: w.env.Types, Cluster: &w.world.Cluster}
+	for _, e := range cleanup {
+		if e.mayChange() && e.Needed {
+			r := history.PastRound{Address: e.Address, Type: e.Type, Host: e.Host, Effect: e.Effect, Place: e.Place, HasChanged: true}
+			if e.Args != cty.NilVal {
+				r.Args, _ = e.Args.UnmarkDeep()
+			}
+			now.Planned = append(now.Planned, r)
+		}
+	}
+	w.assume(w.position().Begin(ph, now))
 }
 
 // unreachableSince returns the error for which the host, or with "" the cluster, is not

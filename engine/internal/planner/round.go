@@ -186,7 +186,7 @@ func (w *planWalk) planFreshRound(ctx context.Context, t *engine.Task, r evaluat
 	e.Timeout, e.Parallel = plannedTimeout(t, s), parallelRounds(t, s)
 	_, isLeftOpen := w.past.LeftOpen(r.Address) // a task that was begun is always finished
 	if err := w.position().Conditions(t, r.Address, place, s).Err(); err != nil && !isLeftOpen {
-		return cty.NilVal, w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeDrift, "Changed since the run stopped", evaluate.Sentence(err.Error()), r.Address, t.When))
+		return cty.NilVal, w.refuseDecided(err, t, r.Address, t.When)
 	}
 	if t.When != nil && !isLeftOpen {
 		v, ds := evaluate.When(t, place, s)
@@ -326,6 +326,7 @@ func (w *planWalk) planCall(ctx context.Context, t *engine.Task, e *Entry, s *en
 	w.plan.Entries = append(w.plan.Entries, *e)
 	inner := planWalk{
 		planner: w.planner, program: program, prefix: e.Address + "/", depth: w.depth + 1, perhaps: e.Perhaps, inWayBack: w.inWayBack,
+		rollsBack: w.rollsBack || e.Place != engine.InPhase, sources: w.position().ListSources(t),
 	}
 	is := evaluate.NewScope(w.env.Identity)
 	if err := inner.planPhases(ctx, is); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/next"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -60,8 +61,11 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			return cty.NilVal, err
 		}
 	} else if e.Needed && !evaluate.IsHook(e.Address) {
+		if err := w.position().Removal(t, args, e.Place).Err(); err != nil {
+			return cty.NilVal, w.stopPlan(err, evaluate.TaskFinding(t, outcome.CodeMembers, "Member added by this run", evaluate.Sentence(err.Error()), e.Address, nil))
+		}
 		if why := w.foreignMemberReason(e, t, args); why != "" && e.Place == engine.InPhase {
-			return cty.NilVal, w.stopPlan(nil, evaluate.TaskFinding(t, outcome.CodeMembers, "Member added by somebody else", why+", so nothing is changed there.", e.Address, nil))
+			return cty.NilVal, w.stopPlan(next.Decision{Action: next.Refuse, Reason: why}.Err(), evaluate.TaskFinding(t, outcome.CodeMembers, "Member added by somebody else", why+", so nothing is changed there.", e.Address, nil))
 		} else if why != "" {
 			e.Skipped, e.Needed, e.Others, e.Results = true, false, why, evaluate.NullResults(t, outcome.Skipped)
 			w.plan.Entries = append(w.plan.Entries, *e)
@@ -327,6 +331,7 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 		w.plan.Notes = append(w.plan.Notes, asWarning(evaluate.RefusalFinding(t, e.Verdict, e.Address)))
 		return nil
 	}
+	e.isRefusedForGood = w.resumed != nil && w.isRefusedForGood(t, e, args, state)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return w.stopPlan(refusal, evaluate.RefusalFinding(t, e.Verdict, e.Address))
 }

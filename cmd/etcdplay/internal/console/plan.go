@@ -55,6 +55,9 @@ func (ui *Console) showPlan(plan *runs.Plan, title string, outlook *planfile.Out
 		ui.Remark("\n")
 		ui.PrintRefusal(plan.Failed, sources)
 	}
+	if plan.GoOn != "" {
+		ui.Remark(ui.Screen.Warn.Wrap("\n  Nothing was changed. "+plan.Advice+"\n\n    "+plan.GoOn+"\n"), render.RefusedResume(plan, time.Now()))
+	}
 }
 
 // shortenTimerFile replaces the content of a new file of a timer by its length. These files are etcdplay's own scripts and

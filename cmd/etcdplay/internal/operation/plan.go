@@ -145,7 +145,7 @@ func (op *Operation) planRest(ctx context.Context, progress func(runs.Event)) (*
 	plan := func() (*runs.Plan, error) {
 		return op.watchPlan(ctx, func(ctx context.Context) (*runs.Plan, error) {
 			env := op.runEnv()
-			env.Looking = progress
+			env.Looking, env.AcceptsDrift = progress, op.AcceptDrift
 			return planPast(ctx, op.Program, env, op.Past, op.AcceptChanges)
 		})
 	}

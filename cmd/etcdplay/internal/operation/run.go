@@ -97,7 +97,7 @@ func (op *Operation) runEngine(ctx context.Context, env runs.Env, p *Plan) runs.
 		}
 		return run(ctx, op.Program, env, op.Past, runs.ResumeOptions{
 			StateDir: op.state, AcceptChanges: op.AcceptChanges, AcceptDrift: op.AcceptDrift, Stop: op.stop, Invocation: op.Invocation, Scrub: op.Scrub,
-			Losses: p.listLosses(),
+			Losses: p.listLosses(), Plan: p.Plan,
 		})
 	}
 	o := runs.RunOptions{

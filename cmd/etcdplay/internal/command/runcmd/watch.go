@@ -78,7 +78,7 @@ func runToWatch(ctx context.Context, ui *console.Console, args []string) (*runs.
 
 // watchRun shows a run until it ends.
 func watchRun(ctx context.Context, ui *console.Console, r *runs.Record) error {
-	w := &watched{plan: &runs.Plan{}}
+	w := &watched{plan: &runs.Plan{Program: &engine.Program{}, Identity: r.Identity}}
 	if err := w.readPlan(r); err != nil {
 		ui.Notice("watch", "", "The plan of the run cannot be read, so what is left is not known: "+err.Error())
 	}
@@ -115,7 +115,7 @@ type watched struct {
 	expected []*planfile.Expected
 }
 
-// ReadPlan reads the plan that the run's folder keeps. Runs of older versions have none.
+// readPlan reads the plan that the run's folder keeps. Runs of older versions have none.
 func (w *watched) readPlan(r *runs.Record) error {
 	f, err := planfile.OfRun(r)
 	if f == nil || err != nil {

@@ -1,0 +1,69 @@
+package runs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/prose"
+)
+
+// Nothing is stopped or removed ahead of a refusal that is certain. The plan of a new run ends at its first refusal. But a
+// resume goes on in spite of its plan's doubts, and no plan knows the ID of a member that is yet to be added. So in these
+// two cases, the run plans its rest before it puts a member at risk.
+
+var errObstacleAhead = errors.New("a later task would stop the run")
+
+// lookAhead is what a process has found out about the rest of its run.
+type lookAhead struct {
+	mu      sync.Mutex
+	isClear bool            // the rest has no certain obstacle, as far as the run journal knew its members
+	ownIDs  map[string]bool // the members of the run's own that it knew then
+}
+
+// checkRest refuses a change that puts a member at risk if a later task is certain to stop the run.
+func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
+	isForward := !c.rollsBack() && c.back == nil && !c.inHook() && !c.runsAgain
+	if !isForward || !evaluate.RisksMember(c.t.Type.DeedOf(c.plain), c.effect, c.runWalk.program.Cluster.On(c.host).Unit) {
+		return nextStage, nil
+	}
+	own := readState(c.runner, func(s *history.State) string {
+		id, _ := s.FindOwnMemberOn(c.runWalk.program, c.host)
+		return id
+	})
+	c.ahead.mu.Lock()
+	defer c.ahead.mu.Unlock()
+	if c.ahead.isClear && (own == "" || c.ahead.ownIDs[own]) {
+		return nextStage, nil
+	}
+	rest, err := c.planRest(ctx)
+	if err != nil {
+		return nextStage, fmt.Errorf("planning the rest of the run: %w", err)
+	}
+	if o := planner.FindCertainObstacle(rest); o != nil && o.Address != c.address {
+		err := outcome.Errorf(ErrDrift, "it is not started, because the run would then stop at %s: %s", o.Address, prose.OneLine(o.Findings[0].Detail))
+		if evaluate.NeedsAbort(o.Cause) {
+			err = engine.Tag(err, engine.ErrNeedsAbort)
+		}
+		return nextStage, engine.Tag(err, errObstacleAhead)
+	}
+	c.ahead.isClear, c.ahead.ownIDs[own] = true, true
+	return observeAgain, nil
+}
+
+// planRest plans what is left of the run.
+func (r *runner) planRest(ctx context.Context) (*Plan, error) {
+	copied, err := history.Replay(readState(r, (*history.State).Lines)) // the plan adds lines of its own
+	if err != nil {
+		return nil, err
+	}
+	quiet := r.env
+	quiet.Looking = nil
+	return planner.MakeRest(ctx, r.program, quiet.forPlan(), planner.Past{State: copied, Edits: r.edits, Format: r.format})
+}
