@@ -174,18 +174,13 @@ func (r *Reporter) failureText(ev runs.Event) string {
 	}
 	if f.GoOn != "" {
 		how, closes := f.Advice, strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
+		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {
+			how = fmt.Sprintf("A resume starts again with phase %q. %s", r.phase, how)
+		}
 		if f.WayBack == "" && len(f.Spared) == 0 {
 			how = r.describeRest(f) + " " + how
 		}
-		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
-		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {
-			remark := "      starts again with phase %q"
-			if r.Screen.Warn.Brief { // so that the whole line of the command can be copied
-				remark = "\n\n  The run then starts again with phase %q."
-			}
-			fmt.Fprintf(&b, remark, r.phase)
-		}
-		b.WriteString("\n")
+		fmt.Fprintf(&b, "\n  %s\n\n    %s\n", how, f.GoOn)
 	}
 	return findings + r.Screen.Warn.Wrap(b.String())
 }

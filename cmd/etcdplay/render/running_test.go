@@ -235,9 +235,9 @@ func TestFailureAfterChanges(t *testing.T) {
 	)
 	begun := phase(runs.PhaseStart, "phase.all", "all", "")
 	for want, before := range map[string][]runs.Event{
-		"Nothing else was changed. Fix the cause,":                                                     begun,
-		"The change that the run had completed before was not undone: task.one. Fix":                   slices.Concat(begun, change("task.one", "all")),
-		"The 2 changes that the run had completed before were not undone: task.one, task.program. Fix": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
+		"Nothing else was changed. A resume":                                                     begun,
+		"The change that the run had completed before was not undone: task.one. A resume":                   slices.Concat(begun, change("task.one", "all")),
+		"The 2 changes that the run had completed before were not undone: task.one, task.program. A resume": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
 	} {
 		_, stderr := tell(slices.Concat(before, rescued), false)
 		for _, want := range []string{want, `starts again with phase "change"`} {

@@ -37,6 +37,7 @@ var usual = []string{
 	"scripttest/TestScripts/force-new-cluster-v2",
 	"scripttest/TestScripts/plan",
 	"scripttest/TestScripts/interrupt-replace",
+	"runbooktest/TestRunbooks",
 	"scripttest/TestScripts/site",
 	"ssh/TestConnection",
 	"scripttest/TestScripts/snapshot",
@@ -109,6 +110,7 @@ var groups = []group{
 
 	{subject: "kills", target: "kills-engine", weight: 2},
 	{subject: "kills", pkg: "resumetest", search: 1},
+	{subject: "kills", pkg: "runbooktest", search: 1, weight: 2},
 	{subject: "kills", pkg: "killtest", list: variants(2), search: 3, tools: sandboxTools},
 	{subject: "failures", pkg: "scripttest", tests: "TestFailures/", search: 1, limit: time.Hour, tools: sandboxTools},
 	{subject: "matrix", pkg: "scripttest", tests: "TestLayoutUpgrades", list: variants(4), tools: sandboxTools},
