@@ -15,16 +15,23 @@ import (
 )
 
 // Nothing is stopped or removed ahead of a refusal that is certain. The plan of a new run ends at its first refusal. But a
-// resume goes on in spite of its plan's doubts, and no plan knows the ID of a member that is yet to be added. So in these
-// two cases, the run plans its rest before it puts a member at risk.
+// resume goes on in spite of its plan's doubts, and a plan cannot always tell which member is removed after an addition.
+// In these two cases, the run plans its rest before it puts a member at risk.
 
 var errObstacleAhead = errors.New("a later task would stop the run")
 
 // lookAhead is what a process has found out about the rest of its run.
 type lookAhead struct {
 	mu      sync.Mutex
-	isClear bool            // the rest has no certain obstacle, as far as the run journal knew its members
-	ownIDs  map[string]bool // the members of the run's own that it knew then
+	isClear bool // the last plan had no obstacle
+	isBlind bool // it has removed a member that it did not know
+	known   int  // the number of members that the run had added by then
+}
+
+// follow notes the plan that the operator has seen.
+func (a *lookAhead) follow(plan *Plan, s *history.State) {
+	doubtful, _ := plan.FirstObstacle()
+	a.isClear, a.isBlind, a.known = doubtful == nil || !s.IsResumed(), planner.RemovesUnknownMember(plan), s.CountAdded()
 }
 
 // checkRest refuses a change that puts a member at risk if a later task is certain to stop the run.
@@ -33,13 +40,10 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	if !isForward || !evaluate.RisksMember(c.t.Type.DeedOf(c.plain), c.effect, c.runWalk.program.Cluster.On(c.host).Unit) {
 		return nextStage, nil
 	}
-	own := readState(c.runner, func(s *history.State) string {
-		id, _ := s.FindOwnMemberOn(c.runWalk.program, c.host)
-		return id
-	})
+	added := readState(c.runner, (*history.State).CountAdded)
 	c.ahead.mu.Lock()
 	defer c.ahead.mu.Unlock()
-	if c.ahead.isClear && (own == "" || c.ahead.ownIDs[own]) {
+	if c.ahead.isClear && (!c.ahead.isBlind || added == c.ahead.known) {
 		return nextStage, nil
 	}
 	rest, err := c.planRest(ctx)
@@ -53,7 +57,7 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 		}
 		return nextStage, engine.Tag(err, errObstacleAhead)
 	}
-	c.ahead.isClear, c.ahead.ownIDs[own] = true, true
+	c.ahead.isClear, c.ahead.isBlind, c.ahead.known = true, planner.RemovesUnknownMember(rest), added
 	return observeAgain, nil
 }
 

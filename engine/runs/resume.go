@@ -33,8 +33,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 		m.warn(m.start.Warning())
 	}
 	if opts.Plan != nil {
-		doubtful, _ := opts.Plan.FirstObstacle()
-		m.ahead.isClear = doubtful == nil
+		m.ahead.follow(opts.Plan, m.state)
 	}
 	m.losses = slices.Concat(m.state.Head.Losses, opts.Losses)
 	return m.run(ctx)

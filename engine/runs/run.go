@@ -35,6 +35,7 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 	r := newRunner(p, env, opts.Stop, opts.Scrub)
 	r.acceptDrift, r.ahead.isClear = opts.AcceptDrift, true
 	if plan != nil {
+		r.ahead.follow(plan, r.state)
 		r.losses = plan.Losses
 		r.silentHosts = listSilentHosts(plan)
 		r.planned = map[string]*Entry{}
@@ -159,7 +160,6 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 	r := &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, state: history.NewState(), began: env.now(),
 		world: &world.World{Hosts: map[string]*world.Host{}}, phaseOf: map[string]*runPhase{},
-		ahead: lookAhead{ownIDs: map[string]bool{}},
 	}
 	r.watch = r.newWatch()
 	return r

@@ -125,21 +125,3 @@ func copyTasks[V any](to, from map[string]V, fits func(address string) bool) {
 // IsOutOfOrder reports whether a round of the task was reached before an achievement that its phase has kept. Only some
 // of those rounds run again, so the run journal no longer has them in the order of the playbook.
 func (f *State) IsOutOfOrder(task string) bool { return hasTask(f.unordered, task) }
-
-// FindOwnMemberOn returns the ID of the member that the run has added on a host of the program and still expects, and
-// the address of the task that added it; "" if there is none.
-func (f *State) FindOwnMemberOn(p *engine.Program, host string) (id, addedBy string) {
-	spec, isHost := evaluate.FindHost(p, host)
-	if !isHost || f.Members == nil {
-		return "", ""
-	}
-	c := f.Members.Model()
-	if m := c.AtURLs(spec.Member.PeerURLs); m != nil && f.Own[m.ID] != "" {
-		return m.ID, f.Own[m.ID]
-	}
-	return "", ""
-}
-
-// FindAdder returns the address of the task by which the run has added a member, whose ID is as a playbook has it; "" if
-// the run has not added it.
-func (f *State) FindAdder(id string) string { return f.Own[canonicalID(id)] }

@@ -173,7 +173,7 @@ func (a *attempt) isSpent(s *step) bool {
 
 // findAddition returns the step that has added the member of a host; nil if there is none, or it was undone.
 func (a *attempt) findAddition(host string) *step {
-	_, addedBy := a.State.FindOwnMemberOn(a.Program, host)
+	addedBy := a.State.FindAdderOn(a.Program, host)
 	i := slices.IndexFunc(a.steps, func(s *step) bool { return s.Address == addedBy && !a.isUndone(s) })
 	if i < 0 {
 		return nil

@@ -33,9 +33,10 @@ type Plan struct {
 	// GoOn is the command that leads on if a resume is refused, and Advice is the sentence before it.
 	Advice, GoOn string
 
-	cause    error     // why Failed is set, for the exit code; nil if it is not
-	obstacle *Obstacle // see FindCertainObstacle
-	rejected []Entry   // tasks whose results fail their postconditions
+	cause          error     // why Failed is set, for the exit code; nil if it is not
+	removesUnknown bool      // see RemovesUnknownMember
+	obstacle       *Obstacle // see FindCertainObstacle
+	rejected       []Entry   // tasks whose results fail their postconditions
 }
 
 // ListEvaluated returns the entries, the changes in their outlines, and the tasks whose results only a finding may
@@ -49,6 +50,10 @@ func ListEvaluated(p *Plan) []Entry {
 	}
 	return all
 }
+
+// RemovesUnknownMember reports whether the plan removes a member whose ID it does not know, so that it cannot judge the
+// tasks after that.
+func RemovesUnknownMember(p *Plan) bool { return p.removesUnknown }
 
 // ChangesSomething reports whether the run would change anything if no task of it fails.
 func (p *Plan) ChangesSomething() bool {

@@ -100,6 +100,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		e.hidesMembers = w.removesUnknownMember(e)
 		if e.hidesMembers {
 			e.Summary, e.Action = "removes a member that is not known yet", engine.Action{}
+			w.plan.removesUnknown = true
 		}
 		w.advance(func(model *world.World) {
 			model.Cluster.Uncertain = model.Cluster.Uncertain || e.hidesMembers
@@ -308,7 +309,7 @@ const safetyLater = "its safety is checked during the run"
 // planGuard asks the type's Guard, on the model. A refusal stops the plan, except in a part
 // that only perhaps runs.
 func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args cty.Value, state engine.State) error {
-	if !args.IsWhollyKnown() || e.Later {
+	if !args.IsWhollyKnown() || e.Later || w.plan.removesUnknown { // then the model has the wrong members
 		if t.Type.Guarded() {
 			e.Checks = append(e.Checks, safetyLater)
 		}
