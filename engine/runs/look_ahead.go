@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -23,15 +24,14 @@ var errObstacleAhead = errors.New("a later task would stop the run")
 // lookAhead is what a process has found out about the rest of its run.
 type lookAhead struct {
 	mu      sync.Mutex
-	isClear bool // the last plan had no obstacle
-	isBlind bool // it has removed a member that it did not know
-	known   int  // the number of members that the run had added by then
+	isClear bool     // the last plan has judged all tasks, and none was an obstacle
+	planned []string // the addresses of the changes before which the run has planned
 }
 
 // follow notes the plan that the operator has seen.
-func (a *lookAhead) follow(plan *Plan, s *history.State) {
+func (a *lookAhead) follow(plan *Plan, isResumed bool) {
 	doubtful, _ := plan.FirstObstacle()
-	a.isClear, a.isBlind, a.known = doubtful == nil || !s.IsResumed(), planner.RemovesUnknownMember(plan), s.CountAdded()
+	a.isClear = (doubtful == nil || !isResumed) && !planner.RemovesUnknownMember(plan)
 }
 
 // checkRest refuses a change that puts a member at risk if a later task is certain to stop the run.
@@ -40,10 +40,9 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	if !isForward || !evaluate.RisksMember(c.t.Type.DeedOf(c.plain), c.effect, c.runWalk.program.Cluster.On(c.host).Unit) {
 		return nextStage, nil
 	}
-	added := readState(c.runner, (*history.State).CountAdded)
 	c.ahead.mu.Lock()
 	defer c.ahead.mu.Unlock()
-	if c.ahead.isClear && (!c.ahead.isBlind || added == c.ahead.known) {
+	if c.ahead.isClear || slices.Contains(c.ahead.planned, c.address) {
 		return nextStage, nil
 	}
 	rest, err := c.planRest(ctx)
@@ -57,7 +56,8 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 		}
 		return nextStage, engine.Tag(err, errObstacleAhead)
 	}
-	c.ahead.isClear, c.ahead.isBlind, c.ahead.known = true, planner.RemovesUnknownMember(rest), added
+	c.ahead.follow(rest, true)
+	c.ahead.planned = append(c.ahead.planned, c.address)
 	return observeAgain, nil
 }
 

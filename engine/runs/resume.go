@@ -33,7 +33,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 		m.warn(m.start.Warning())
 	}
 	if opts.Plan != nil {
-		m.ahead.follow(opts.Plan, m.state)
+		m.ahead.follow(opts.Plan, true)
 	}
 	m.losses = slices.Concat(m.state.Head.Losses, opts.Losses)
 	return m.run(ctx)

@@ -35,7 +35,7 @@ func Run(ctx context.Context, p *engine.Program, env Env, plan *Plan, opts RunOp
 	r := newRunner(p, env, opts.Stop, opts.Scrub)
 	r.acceptDrift, r.ahead.isClear = opts.AcceptDrift, true
 	if plan != nil {
-		r.ahead.follow(plan, r.state)
+		r.ahead.follow(plan, false)
 		r.losses = plan.Losses
 		r.silentHosts = listSilentHosts(plan)
 		r.planned = map[string]*Entry{}

@@ -155,16 +155,16 @@ func DescribeMember(m *world.Member) string {
 	return text
 }
 
-// FindAdderOn returns the address of the task that has added the member which the run expects on a host of the
-// program; "" if the run has added none there.
-func (f *State) FindAdderOn(p *engine.Program, host string) string {
+// FindOwnMemberOn returns the ID of the member that the run has added on a host of the program, and still expects; "" if
+// there is none.
+func (f *State) FindOwnMemberOn(p *engine.Program, host string) string {
 	spec, isHost := evaluate.FindHost(p, host)
 	if !isHost || f.Members == nil {
 		return ""
 	}
 	c := f.Members.Model()
-	if m := c.AtURLs(spec.Member.PeerURLs); m != nil {
-		return f.Own[m.ID]
+	if m := c.AtURLs(spec.Member.PeerURLs); m != nil && f.Own[m.ID] != "" {
+		return m.ID
 	}
 	return ""
 }
@@ -172,6 +172,3 @@ func (f *State) FindAdderOn(p *engine.Program, host string) string {
 // FindAdder returns the address of the task by which the run has added a member, whose ID is as a playbook has it; "" if
 // the run has not added it.
 func (f *State) FindAdder(id string) string { return f.Own[canonicalID(id)] }
-
-// CountAdded returns how many members the run has added, including those that it has removed again.
-func (f *State) CountAdded() int { return len(f.addedAt) }

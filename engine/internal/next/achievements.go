@@ -15,8 +15,8 @@ import (
 // the phase continues like one without cleanup tasks: its readings, answers and choices stand. Of those rounds, only
 // the ones that the cleanup may have undone run again. Everything after the last achievement begins again.
 //
-// What a host needed only while its member was out, such as the stop and a command that deletes the data, is spent as soon
-// as a member runs there again, or has been added. It never runs again, because it would now hit that member.
+// A command that has prepared the start of a member, such as one that deletes or copies data, is spent once that member
+// has started. It never runs again, because it would now hit a running member: see spent.go.
 
 // Present is what the run journal does not say about a phase that begins again.
 type Present struct {
@@ -42,149 +42,137 @@ func (a *attempt) divide() (keeps, repeats []string) {
 		return nil, nil
 	}
 	end := a.steps[last]
+	reached := a.steps[:lastIndexFunc(a.steps, func(s *step) bool { return s.round == end.round })+1]
 	keeps = lists.Map(a.ph.Tasks[:slices.Index(a.ph.Tasks, end.task)], a.addressOf)
-	var repeated []*step
-	for i, s := range a.steps {
-		if i > last && s.round != end.round {
-			break
-		}
+	for _, s := range reached {
 		if s.task == end.task {
 			keeps = lists.AppendNew(keeps, s.round)
 		}
-		if address := a.findRepeated(s, repeated); address != "" {
-			repeats, repeated = lists.AppendNew(repeats, address), append(repeated, s)
+	}
+	// One repetition may call for another, also of an earlier step: a start that runs again needs its stop.
+	for hasGrown := true; hasGrown; {
+		hasGrown = false
+		for _, s := range reached {
+			if address := a.findRepeated(s); address != "" && !slices.Contains(a.repeats, address) {
+				a.repeats, hasGrown = append(a.repeats, address), true
+			}
 		}
 	}
-	return keeps, repeats
+	return keeps, a.repeats
 }
 
 // findRepeated returns the address that runs again because of a step; "" if none does. A called playbook stays done or
-// runs again as a whole, since its tasks rely on their order. Only the one that has failed continues.
-func (a *attempt) findRepeated(s *step, repeated []*step) string {
-	switch {
-	case s.task.StaysDone:
-	case s.task.Call == nil:
-		if a.runsAgain(s) || a.follows(s, repeated) {
-			return s.round
-		}
-	case !a.mayKeepCall(s.round):
-		return s.round
-	case a.hasStep(s.round, func(s *step) bool { return a.isAchieved(s) || a.isSpent(s) }):
-		if s.kind == command && !a.isInFinishedCall(s) && a.runsAgain(s) {
-			return s.Address
-		}
-	case a.runsAgain(s):
-		return s.round
+// runs again as a whole, since its tasks rely on their order. Only the one that has failed continues, with its commands.
+func (a *attempt) findRepeated(s *step) string {
+	if s.task.StaysDone {
+		return ""
 	}
-	return ""
+	runsAgain := a.runsAgain(s)
+	hasAchieved := func(kinds ...stepKind) bool {
+		return a.hasStep(s.round, func(s *step) bool { return (a.isAchieved(s) && slices.Contains(kinds, s.kind)) || a.isSpent(s) })
+	}
+	switch {
+	case s.task.Call != nil && !a.mayKeepCall(s.round):
+		return s.round
+	case !runsAgain:
+		return ""
+	case s.task.Call == nil || !hasAchieved(memberChange, dataChange, unitChange):
+		return s.round
+	case s.kind == command && !a.isInFinishedCall(s):
+		return s.Address
+	case s.kind == command || s.kind == reading || hasAchieved(memberChange, dataChange):
+		return ""
+	}
+	return s.round
 }
 
 // runsAgain decides on a step up to the last achievement.
 func (a *attempt) runsAgain(s *step) bool {
 	switch {
-	case s.kind == reading || a.isSpent(s):
+	case a.isSpent(s):
 		return false
+	case s.kind == reading:
+		return s.Effect == engine.Read && (a.usesRepeated(s) || a.awaitsRepeatedUnit(s))
 	case s.kind == memberChange:
 		return a.isUndone(s)
 	case s.kind == dataChange:
 		return a.isUndone(s) || a.wasCleaned(s, (*step).isRescueCommand)
+	case s.kind == unitChange && s.starts:
+		return !a.isServing(s) || a.mayBeOutdated(s)
 	case s.kind == unitChange:
-		return !a.isServingStart(s) // a stop observes the unit again
+		start := a.findNextStart(s, s.Host)
+		return start == nil || (a.mayBeOutdated(start) && !a.hasOwnMember(s.Host))
 	case s.kind == command:
 		return true
 	}
-	return !a.isMovedLater(s) && (a.Edits.Any() || a.wasCleaned(s, anyStep))
+	// The settings of a new member that serves would change without a restart, so the run refuses their edit instead.
+	start := a.findNextStart(s, s.Host)
+	isInUse := start != nil && a.isServing(start) && a.hasOwnMember(s.Host)
+	return !a.isMovedLater(s) && (a.wasCleaned(s, anyStep) || (!isInUse && (a.Edits.Any() || a.usesRepeated(s))))
 }
 
-// follows reports whether a step has to run again with the repeated ones before it: it uses their results, or it is a
-// check that waits for a unit.
-func (a *attempt) follows(s *step, repeated []*step) bool {
-	if (s.kind != reading && s.kind != otherChange) || s.Effect == engine.Control || a.isSpent(s) {
-		return false
-	}
+func (a *attempt) isRepeated(s *step) bool { return evaluate.BelongsTo(s.Address, a.repeats) }
+
+// usesRepeated reports whether the step's task uses the results of one that runs again.
+func (a *attempt) usesRepeated(s *step) bool {
+	return slices.ContainsFunc(a.before(s), func(p *step) bool { return a.isRepeated(p) && evaluate.TaskRefersTo(s.task, p.task.Name) })
+}
+
+// awaitsRepeatedUnit reports whether a reading follows a start or a stop that runs again, and chooses nothing.
+func (a *attempt) awaitsRepeatedUnit(s *step) bool {
 	isUsed := slices.ContainsFunc(evaluate.ListTasks(a.Program), func(t *engine.Task) bool { return evaluate.TaskRefersTo(t, s.task.Name) })
-	return slices.ContainsFunc(repeated, func(r *step) bool {
-		return evaluate.TaskRefersTo(s.task, r.task.Name) || (r.kind == unitChange && s.kind == reading && !isUsed)
-	})
+	return !isUsed && slices.ContainsFunc(a.before(s), func(p *step) bool { return p.kind == unitChange && a.isRepeated(p) })
 }
 
 func (a *attempt) isAchieved(s *step) bool {
-	if s.kind == command {
-		return s.HasChanged && s.namesData && a.hasStartedOwnMember(s.Host)
+	switch {
+	case !s.HasChanged || s.kind == reading || s.kind == otherChange:
+		return false
+	case s.kind == command:
+		return s.namesData && a.hasStartedOwnMember(s.Host)
+	case s.starts && a.hasRunOnNewData(s):
+		return true // that cannot be taken back by a stop
 	}
-	return s.HasChanged && s.kind != reading && s.kind != otherChange && !a.isUndone(s)
+	return !a.isUndone(s)
+}
+
+// hasRunOnNewData reports whether a start has followed a change of the host's data or member that is still in place.
+func (a *attempt) hasRunOnNewData(start *step) bool {
+	return a.hasOwnMember(start.Host) || slices.ContainsFunc(a.before(start), func(p *step) bool {
+		return p.kind == dataChange && p.Host == start.Host && p.HasChanged && !a.isUndone(p) && !a.wasCleaned(p, (*step).isRescueCommand)
+	})
 }
 
 // isUndone reports whether a typed cleanup task has taken the change back.
 func (a *attempt) isUndone(s *step) bool { return slices.ContainsFunc(a.cleanups, s.isUndoneBy) }
 
-// mayKeepCall reports whether the phase's own cleanup has left the achievements of a called playbook alone.
+// mayKeepCall reports whether the phase's own cleanup has taken back nothing of a called playbook.
 func (a *attempt) mayKeepCall(round string) bool {
 	return !a.hasStep(round, func(s *step) bool {
 		return s.task.Call != nil && slices.ContainsFunc(a.cleanups, func(c *step) bool { return c.task == nil && s.isUndoneBy(c) })
 	})
 }
 
-// wasCleaned reports whether a fitting cleanup task has worked on the step's host since.
+// wasCleaned reports whether a fitting cleanup task has worked on the step's host since. Any task may work on the cluster.
 func (a *attempt) wasCleaned(s *step, fits func(*step) bool) bool {
-	return slices.ContainsFunc(a.cleanups, func(c *step) bool { return c.Turn > s.Turn && c.Host == s.Host && fits(c) })
+	return slices.ContainsFunc(a.cleanups, func(c *step) bool {
+		isOwnCleanup := c.task != nil && a.isInFinishedCall(c) // the called playbook has ended as it should
+		return c.Turn > s.Turn && !isOwnCleanup && (c.Host == s.Host || s.Host == "") && fits(c)
+	})
 }
 
-// isServingStart reports whether the step has started a member that still serves, with the settings that the run wants.
-// A cleanup task on the host may have restarted it with others.
-func (a *attempt) isServingStart(s *step) bool {
-	member := a.Cluster.OnHost(s.Host)
-	if !s.starts || a.isUndone(s) || member == nil || member.Health != world.Healthy {
-		return false
-	}
-	isPrepared := slices.ContainsFunc(a.before(s), func(p *step) bool { return p.Host == s.Host && p.kind == otherChange && !p.IsSkipped })
-	mayBeOutdated := a.Edits.Any() || a.wasCleaned(s, func(c *step) bool { return isPrepared || c.Place == engine.InRescue })
-	return !mayBeOutdated || a.findAddition(s.Host) != nil
+// isServing reports whether the member that the step has started still serves.
+func (a *attempt) isServing(start *step) bool {
+	member := a.Cluster.OnHost(start.Host)
+	return !a.isUndone(start) && member != nil && member.Health == world.Healthy
 }
 
-// isSpent reports whether the step has prepared its host for a member that is there now.
-func (a *attempt) isSpent(s *step) bool {
-	if s.Host == "" {
-		return false
-	}
-	takesOut := func(p *step) bool {
-		return (p.kind == unitChange && p.Host == s.Host && !p.starts) || p.purpose == engine.RemovesMember
-	}
-	startsHost := func(l *step) bool { return l.starts && l.Host == s.Host }
-	wasOut := takesOut(s) || slices.ContainsFunc(a.before(s), takesOut)
-	later := a.after(s)
-	if wasOut && slices.ContainsFunc(later, func(l *step) bool { return startsHost(l) && a.isServingStart(l) }) {
-		return true
-	}
-	addition := a.findAddition(s.Host)
-	switch {
-	case addition == nil:
-		return false
-	case s.kind == unitChange:
-		return !s.starts && slices.ContainsFunc(later, startsHost)
-	case s.namesData && a.hasStartedOwnMember(s.Host):
-		return true
-	case slices.Contains(later, addition):
-		return wasOut || !slices.ContainsFunc(a.before(addition), takesOut)
-	}
-	isSetting := s.kind == otherChange && s.Effect != engine.Destroy // it may be what keeps the new member from serving
-	return !isSetting && !slices.ContainsFunc(lists.Without(a.before(s), a.before(addition)...), startsHost) && slices.ContainsFunc(later, startsHost)
-}
-
-// findAddition returns the step that has added the member of a host; nil if there is none, or it was undone.
-func (a *attempt) findAddition(host string) *step {
-	addedBy := a.State.FindAdderOn(a.Program, host)
-	i := slices.IndexFunc(a.steps, func(s *step) bool { return s.Address == addedBy && !a.isUndone(s) })
-	if i < 0 {
-		return nil
-	}
-	return a.steps[i]
-}
-
-// hasStartedOwnMember reports whether the member that the attempt has added on a host has data there, or may have.
-func (a *attempt) hasStartedOwnMember(host string) bool {
-	member := a.Cluster.OnHost(host)
-	return a.findAddition(host) != nil && (!a.Cluster.Known || (member != nil && member.Name != ""))
+// mayBeOutdated reports whether the process of a start may have other settings than the run leaves on its host.
+func (a *attempt) mayBeOutdated(start *step) bool {
+	isPreparedAgain := slices.ContainsFunc(a.before(start), func(p *step) bool {
+		return p.Host == start.Host && (p.kind == command || p.kind == otherChange) && a.isRepeated(p)
+	})
+	return isPreparedAgain || a.usesRepeated(start) || a.wasCleaned(start, func(c *step) bool { return c.Place == engine.InRescue })
 }
 
 // isMovedLater reports whether a move that stays done has taken away what the step has written.

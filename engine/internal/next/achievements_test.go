@@ -55,18 +55,24 @@ func TestAchievements(t *testing.T) {
 		again                 string
 	}{
 		{tasks: "read conf silence", always: "silence", again: "read conf silence"},
-		{tasks: replace, always: "silence", again: "silence drain"},
-		{tasks: replace, always: "drain", isEdited: true, again: "silence drain"},
+		{tasks: replace, always: "silence", again: "silence drain start"},
+		{tasks: "read stop remove move add conf start", always: "silence", isEdited: true, again: ""},
+		{tasks: "read stop remove add conf start", rescue: "drain", again: "conf start"},
 		{tasks: replace, rescue: "stop", isDown: true, again: "silence drain conf start"},
 		{tasks: replace, rescue: "stop undo aside", isDown: true, again: "silence drain stop add conf start promote"},
 		{tasks: "read stop remove", always: "silence", isDown: true, again: "stop"},
 		{tasks: "read stop move", rescue: "back start", again: "read stop move"},
 		{tasks: "wipe stop remove add start", always: "drain", again: ""},
+		{tasks: "patch remove add start", always: "drain", again: ""},
+		{tasks: "remove silence add start", always: "silence", again: ""},
 		{tasks: "remove add wipe start", rescue: "stop", isDown: true, again: "start"},
-		{tasks: "drain stop patch start read", always: "drain", again: "drain read"},
-		{tasks: "drain stop patch start", always: "drain", isDown: true, again: "drain stop patch start"},
+		{tasks: "conf stop move patch start", always: "drain", again: "conf stop start"},
+		{tasks: "stop move patch start", rescue: "stop", isDown: true, again: "stop start"},
+		{tasks: "stop patch start", rescue: "stop drain start", again: "stop patch start"},
+		{tasks: "silence stop patch start read", always: "silence", again: "silence read"},
 		{tasks: "read conf restart", always: "silence", again: ""},
 		{tasks: "read conf restart", always: "drain", again: "conf restart"},
+		{tasks: "patch restart", always: "silence", again: "patch restart"},
 		{tasks: "conf restart read remove", always: "silence", isEdited: true, again: "conf restart read"},
 	} {
 		w, ph := failPhase(t, c.tasks, c.rescue, c.always)

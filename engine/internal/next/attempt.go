@@ -20,8 +20,9 @@ type attempt struct {
 	Walk
 	Present
 	ph       *engine.Phase
-	steps    []*step // in the order of the playbook
-	cleanups []*step // the changes of the phase's cleanup, and of the cleanup within the playbooks that it calls
+	steps    []*step  // in the order of the playbook
+	cleanups []*step  // the changes of the phase's cleanup, and of the cleanup within the playbooks that it calls
+	repeats  []string // the addresses that are found to run again so far
 }
 
 type stepKind int
@@ -152,8 +153,12 @@ func (s *step) isUndoneBy(c *step) bool {
 	case s.kind == dataChange: // a move back names both paths
 		return c.Host == s.Host && (c.Type != s.Type || len(lists.Without(s.paths, c.paths...)) == 0)
 	}
-	return s.kind == unitChange && c.Host == s.Host
+	isReverted := s.kind == otherChange && c.Type == s.Type && c.Place == engine.InRescue
+	return c.Host == s.Host && (s.kind == unitChange || isReverted)
 }
+
+// stops also holds for a task that has found nothing to do, whose arguments are not recorded.
+func (s *step) stops() bool { return s.kind == unitChange && !s.starts }
 
 func (s *step) isRescueCommand() bool { return s.kind == command && s.Place == engine.InRescue }
 
@@ -162,6 +167,10 @@ func anyStep(*step) bool { return true }
 func (a *attempt) before(s *step) []*step { return a.steps[:slices.Index(a.steps, s)] }
 
 func (a *attempt) after(s *step) []*step { return a.steps[slices.Index(a.steps, s)+1:] }
+
+func (a *attempt) between(first, last *step) []*step {
+	return a.steps[slices.Index(a.steps, first)+1 : slices.Index(a.steps, last)]
+}
 
 // hasStep reports whether a step of the round fits.
 func (a *attempt) hasStep(round string, fits func(*step) bool) bool {

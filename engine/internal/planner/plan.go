@@ -51,8 +51,8 @@ func ListEvaluated(p *Plan) []Entry {
 	return all
 }
 
-// RemovesUnknownMember reports whether the plan removes a member whose ID it does not know, so that it cannot judge the
-// tasks after that.
+// RemovesUnknownMember reports whether the plan removes a member whose ID it does not know, and that may be one which
+// it has added. It cannot judge the tasks after that.
 func RemovesUnknownMember(p *Plan) bool { return p.removesUnknown }
 
 // ChangesSomething reports whether the run would change anything if no task of it fails.

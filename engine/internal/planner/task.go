@@ -100,7 +100,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		e.hidesMembers = w.removesUnknownMember(e)
 		if e.hidesMembers {
 			e.Summary, e.Action = "removes a member that is not known yet", engine.Action{}
-			w.plan.removesUnknown = true
+			w.plan.removesUnknown = w.plan.removesUnknown || w.world.Cluster.Find("") != nil
 		}
 		w.advance(func(model *world.World) {
 			model.Cluster.Uncertain = model.Cluster.Uncertain || e.hidesMembers
