@@ -96,7 +96,7 @@ func (a *attempt) runsAgain(s *step) bool {
 	case s.kind == memberChange:
 		return a.isUndone(s)
 	case s.kind == dataChange:
-		return a.isUndone(s) || a.wasCleaned(s, (*step).isRescueCommand)
+		return a.isUndone(s) || a.wasCleaned(s, (*step).isRescueCommand) || a.mayGetNewSource(s)
 	case s.kind == unitChange && s.starts:
 		return !a.isServing(s) || a.mayBeOutdated(s)
 	case s.kind == unitChange:
@@ -108,7 +108,7 @@ func (a *attempt) runsAgain(s *step) bool {
 	// The settings of a new member that serves would change without a restart, so the run refuses their edit instead.
 	start := a.findNextStart(s, s.Host)
 	isInUse := start != nil && a.isServing(start) && a.hasOwnMember(s.Host)
-	return !a.isMovedLater(s) && (a.wasCleaned(s, anyStep) || (!isInUse && (a.Edits.Any() || a.usesRepeated(s))))
+	return a.wasCleaned(s, anyStep) || (!isInUse && (a.Edits.Any() || a.usesRepeated(s)))
 }
 
 func (a *attempt) isRepeated(s *step) bool { return evaluate.BelongsTo(s.Address, a.repeats) }
@@ -175,10 +175,9 @@ func (a *attempt) mayBeOutdated(start *step) bool {
 	return isPreparedAgain || a.usesRepeated(start) || a.wasCleaned(start, func(c *step) bool { return c.Place == engine.InRescue })
 }
 
-// isMovedLater reports whether a move that stays done has taken away what the step has written.
-func (a *attempt) isMovedLater(s *step) bool {
-	return slices.ContainsFunc(a.after(s), func(l *step) bool {
-		sharesPath := slices.ContainsFunc(l.paths, func(path string) bool { return slices.Contains(s.paths, path) })
-		return l.kind == dataChange && l.Host == s.Host && sharesPath && !a.runsAgain(l)
+// mayGetNewSource reports whether a step before a move runs again and names one of its paths.
+func (a *attempt) mayGetNewSource(move *step) bool {
+	return slices.ContainsFunc(a.before(move), func(p *step) bool {
+		return p.Host == move.Host && a.isRepeated(p) && slices.ContainsFunc(move.paths, p.names)
 	})
 }

@@ -120,7 +120,7 @@ func (a *attempt) newStep(r history.PastRound) *step {
 	case deed.Purpose == engine.RebootsHost, deed.Purpose == engine.RunsUnit && (deed.IsVague || deed.StateOf(cluster.Unit) != ""):
 		s.kind, s.starts = unitChange, deed.Purpose == engine.RebootsHost || deed.State.Starts()
 	case t.Opaque:
-		s.kind, s.namesData = command, args != cty.NilVal && cluster.DataDir != "" && strings.Contains(args.GoString(), cluster.DataDir)
+		s.kind, s.namesData = command, s.names(cluster.DataDir)
 	}
 	return s
 }
@@ -155,6 +155,11 @@ func (s *step) isUndoneBy(c *step) bool {
 	}
 	isReverted := s.kind == otherChange && c.Type == s.Type && c.Place == engine.InRescue
 	return c.Host == s.Host && (s.kind == unitChange || isReverted)
+}
+
+// names reports whether the arguments of the step have a path anywhere in them.
+func (s *step) names(path string) bool {
+	return s.Args != cty.NilVal && path != "" && strings.Contains(s.Args.GoString(), path)
 }
 
 // stops also holds for a task that has found nothing to do, whose arguments are not recorded.
