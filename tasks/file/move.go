@@ -54,6 +54,8 @@ type moveState struct {
 	Inside bool `json:"inside,omitempty"`
 	// Linked reports that both paths are hard links to one file. An interrupted rename on NFS leaves that.
 	Linked bool `json:"linked,omitempty"`
+	// IsEmptied reports that to exists, and that from is an empty directory, as a new member needs it.
+	IsEmptied bool `json:"emptied,omitempty"`
 }
 
 // paths returns what is renamed, and its new path.
@@ -98,6 +100,10 @@ func observeMove(ctx context.Context, l engine.Look, a moveArgs) (s moveState, e
 	}
 	if err == nil {
 		s.Linked, err = s.hasBothNames(ctx, l.Host, from, to)
+	}
+	if err == nil && s.To.Exists && s.From.Mode.IsDir() {
+		entries, readErr := l.Host.ReadDir(ctx, from)
+		s.IsEmptied = readErr == nil && len(entries) == 0
 	}
 	return s, err
 }
@@ -271,7 +277,7 @@ func settleMove(ctx context.Context, l engine.Look, a moveArgs, before moveState
 // remainsOfMove recognizes the moved file by its inode. Later tasks may have put a new file at the old path. After
 // a rescue, that may be a copy of the old file instead, so the move does not count as done.
 func remainsOfMove(a moveArgs, before, now moveState, wasRescued bool) (moveResults, bool) {
-	mayBeCopiedBack := wasRescued && now.From.Exists
+	mayBeCopiedBack := wasRescued && now.From.Exists && !now.IsEmptied
 	return a.results(before), now.To.Same(before.From) && !mayBeCopiedBack && !now.Linked
 }
 

@@ -96,7 +96,7 @@ func (a *attempt) runsAgain(s *step) bool {
 	case s.kind == memberChange:
 		return a.isUndone(s)
 	case s.kind == dataChange:
-		return a.isUndone(s) || a.wasCleaned(s, (*step).isRescueCommand) || a.mayGetNewSource(s)
+		return a.isUndone(s) || a.wasCleaned(s, (*step).isCommand) || a.mayGetNewSource(s)
 	case s.kind == unitChange && s.starts:
 		return !a.isServing(s) || a.mayBeOutdated(s)
 	case s.kind == unitChange:

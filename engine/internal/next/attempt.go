@@ -165,7 +165,9 @@ func (s *step) names(path string) bool {
 // stops also holds for a task that has found nothing to do, whose arguments are not recorded.
 func (s *step) stops() bool { return s.kind == unitChange && !s.starts }
 
-func (s *step) isRescueCommand() bool { return s.kind == command && s.Place == engine.InRescue }
+func (s *step) isCommand() bool { return s.kind == command }
+
+func (s *step) isRescueCommand() bool { return s.isCommand() && s.Place == engine.InRescue }
 
 func anyStep(*step) bool { return true }
 
