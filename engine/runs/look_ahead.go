@@ -45,29 +45,34 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	if c.ahead.isClear || slices.Contains(c.ahead.planned, c.address) {
 		return nextStage, nil
 	}
-	rest, err := c.planRest(ctx)
+	rest, err := c.planAhead(ctx)
 	if err != nil {
-		return nextStage, fmt.Errorf("planning the rest of the run: %w", err)
-	}
-	if o := planner.FindCertainObstacle(rest); o != nil && o.Address != c.address {
-		err := outcome.Errorf(ErrDrift, "it is not started, because the run would then stop at %s: %s", o.Address, prose.OneLine(o.Findings[0].Detail))
-		if evaluate.NeedsAbort(o.Cause) {
-			err = engine.Tag(err, engine.ErrNeedsAbort)
-		}
-		return nextStage, engine.Tag(err, errObstacleAhead)
+		return nextStage, err
 	}
 	c.ahead.follow(rest, true)
 	c.ahead.planned = append(c.ahead.planned, c.address)
 	return observeAgain, nil
 }
 
-// planRest plans what is left of the run.
-func (r *runner) planRest(ctx context.Context) (*Plan, error) {
-	copied, err := history.Replay(readState(r, (*history.State).Lines)) // the plan adds lines of its own
+// planAhead plans what is left of the run. It returns an error if a later task is certain to stop the run.
+func (x *taskRun) planAhead(ctx context.Context) (*Plan, error) {
+	copied, err := history.Replay(readState(x.runner, (*history.State).Lines)) // the plan adds lines of its own
 	if err != nil {
 		return nil, err
 	}
-	quiet := r.env
+	quiet := x.env
 	quiet.Looking = nil
-	return planner.MakeRest(ctx, r.program, quiet.forPlan(), planner.Past{State: copied, Edits: r.edits, Format: r.format})
+	rest, err := planner.MakeRest(ctx, x.runner.program, quiet.forPlan(), planner.Past{State: copied, Edits: x.edits, Format: x.format})
+	if err != nil {
+		return nil, fmt.Errorf("planning the rest of the run: %w", err)
+	}
+	o := planner.FindCertainObstacle(rest)
+	if o == nil || o.Address == x.address {
+		return rest, nil
+	}
+	err = outcome.Errorf(ErrDrift, "it is not started, because the run would then stop at %s: %s", o.Address, prose.OneLine(o.Findings[0].Detail))
+	if evaluate.NeedsAbort(o.Cause) {
+		err = engine.Tag(err, engine.ErrNeedsAbort)
+	}
+	return nil, engine.Tag(err, errObstacleAhead)
 }

@@ -24,7 +24,7 @@ func (x *taskRun) findProbe(ctx context.Context) error {
 	}
 	e, err := x.findEntry(ctx)
 	if err != nil {
-		return fmt.Errorf("planning the rest of the run, to probe the start of a new member: %w", err)
+		return err
 	}
 	probe := planner.ProbeBefore(e)
 	if planned := x.planned[x.address]; planned != nil && planner.HasProvisionalProbe(planned) && probe.WhyNot != "" {
@@ -51,7 +51,7 @@ func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
 	if e := x.planned[x.address]; e != nil && !planner.HasProvisionalProbe(e) {
 		return e, nil
 	}
-	rest, err := x.planRest(ctx)
+	rest, err := x.planAhead(ctx)
 	if err != nil {
 		return nil, err
 	}
