@@ -122,6 +122,7 @@ type Spec[A, S, R any] struct {
 	// Unlike Observe it is also called behind planned changes, with their model in w. Arguments that
 	// are not known yet are zero. An error stops the plan; a *world.Refusal is shown like a guard's,
 	// and one from Definite like a precondition. The Look has the task's host, if that is known, as the planned changes leave it.
+	// A check that Precheck leaves to the run is a Decision.
 	Precheck func(ctx context.Context, l Look, a A, w *world.World) error
 
 	// Footprint says where the task changes the files of its host. It is called in a plan, also with

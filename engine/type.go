@@ -280,8 +280,10 @@ type Look struct {
 	// Failed is closed when the task fails on another host, so that a joint wait can
 	// stop. Nil for a task with one host.
 	Failed <-chan struct{}
-	// Kept holds what earlier tasks left, such as an open client; it may be nil.
+	// Kept holds the connections and readings of earlier tasks; it may be nil.
 	Kept *Kept
+	// Decisions holds what the plan and earlier tasks have decided: see Decision. If it is nil, every decision is missing.
+	Decisions *Decisions
 	// Say shows the operator what the task is waiting for. It may be called
 	// often; the last text is shown.
 	Say func(format string, args ...any)

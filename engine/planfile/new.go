@@ -53,7 +53,7 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		Etcdplay: o.Version, Made: o.Made.UTC(), Run: Run{ID: p.Identity.ID, StartedAt: p.Identity.StartedAt.UTC(), User: p.Identity.User},
 		Playbook:   Playbook{Name: pr.Name, Version: pr.Version, Language: pr.Language, File: pr.File, Digest: pr.Digest},
 		Invocation: o.Invocation, StateDir: o.StateDir, Inventory: pr.Inventory, Templates: pr.Templates, Changes: pr.Changes, Read: pr.Read,
-		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts,
+		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts, Decisions: redact.Decisions(w.scrub, p.Decisions),
 	}
 	plan.Headline = runs.Headline{Text: w.scrub.String(p.Headline.Text), WayBack: w.scrub.String(p.Headline.WayBack), Loses: w.scrub.String(p.Headline.Loses)}
 	// The values are used again, so only what is certainly a secret is removed.

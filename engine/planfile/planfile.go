@@ -59,6 +59,9 @@ type Plan struct {
 	Counts     runs.Counts         `json:"counts"`
 	Notes      []string            `json:"notes,omitempty"` // warnings
 	Headline   runs.Headline       `json:"headline,omitzero"`
+	// Decisions are not compared, because they depend on the moment, such as on a page cache. The run of a saved plan
+	// is planned again, and takes the decisions of that plan.
+	Decisions engine.Decided `json:"decisions,omitempty"`
 }
 
 // Run is the identity that the run will have. A plan is carried out once.

@@ -84,6 +84,22 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
+func TestDecisionsAreSavedAndNotCompared(t *testing.T) {
+	p := small()
+	p.Decisions = engine.Decided{"may_pause/c1": json.RawMessage(`true`), "quote": json.RawMessage(`"hunter2-secret"`)}
+	_, data := saved(t, p)
+	then, err := Read(data)
+	if err != nil || string(then.Plan.Decisions["may_pause/c1"]) != "true" || bytes.Contains(data, []byte("hunter2")) {
+		t.Fatalf("got %v, want the decisions without the secret in\n%s", err, data)
+	}
+	for _, p.Decisions = range []engine.Decided{nil, {"may_pause/c1": json.RawMessage(`false`)}} {
+		now, _ := saved(t, p)
+		if ds := append(Compare(&then.Plan, &now.Plan), Compare(&now.Plan, &then.Plan)...); len(ds) > 0 {
+			t.Errorf("with the decisions %s: got %v, want no difference", p.Decisions, ds)
+		}
+	}
+}
+
 // TestSavedByAnEditor saves the document as editors and other systems do.
 func TestSavedByAnEditor(t *testing.T) {
 	f, data := saved(t, small())

@@ -23,7 +23,7 @@ func (p *Plan) Restore() (*runs.Plan, error) {
 			Name: p.Playbook.Name, Version: p.Playbook.Version, Language: p.Playbook.Language, File: p.Playbook.File, Digest: p.Playbook.Digest,
 			Inventory: p.Inventory, Templates: p.Templates, Changes: p.Changes, Read: p.Read, Cluster: engine.Cluster{Name: p.Cluster.Name},
 		},
-		Identity: p.Identity(), Before: p.Cluster.Budget, Counts: p.Counts, Headline: p.Headline,
+		Identity: p.Identity(), Before: p.Cluster.Budget, Counts: p.Counts, Headline: p.Headline, Decisions: p.Decisions,
 	}
 	for i := range p.Steps {
 		e, err := p.Steps[i].entry()

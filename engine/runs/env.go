@@ -78,6 +78,8 @@ type Env struct {
 	Ask func(ctx context.Context, q Question) (answer string, yes bool, err error)
 	// Now is the clock for events and for the journal; no decision depends on it.
 	Now func() time.Time
+
+	decisions *engine.Decisions // of the run; set by newRunner
 }
 
 // RunOptions is what a run needs besides program and environment.
@@ -122,7 +124,7 @@ type ResumeOptions struct {
 	// Losses are those of the plan for the rest of the run. Resume asks about them before it changes anything.
 	Losses []engine.Loss
 	// Plan is that plan; it may be nil. Unless it shows that no task would fail, Resume plans again before it puts a
-	// member at risk.
+	// member at risk. Its decisions replace those with the same keys in the run journal.
 	Plan *Plan
 }
 

@@ -80,14 +80,17 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 }
 
 // ReadOnlyLook returns read-only access to the cluster and the hosts of p, for a command that
-// runs no playbook. It uses Host, Dial and Kept of env; Host may be nil.
-func ReadOnlyLook(p *engine.Program, env Env) engine.Look { return env.access().NewLook(p, nil) }
+// runs no playbook. It uses Host, Dial and Kept of env; Host may be nil. The copies of the Look share its decisions.
+func ReadOnlyLook(p *engine.Program, env Env) engine.Look {
+	env.decisions = &engine.Decisions{}
+	return env.access().NewLook(p, nil)
+}
 
 // access returns the part of env that only reads.
 func (env Env) access() observe.Access {
 	a := observe.Access{
 		Identity: env.Identity, StateDir: env.StateDir, Version: env.Version,
-		Prepare: env.Prepare, Dial: env.Dial, Survey: env.Survey, Kept: env.Kept,
+		Prepare: env.Prepare, Dial: env.Dial, Survey: env.Survey, Kept: env.Kept, Decisions: env.decisions,
 	}
 	if env.Host != nil {
 		a.Host = func(ctx context.Context, spec engine.HostSpec) (conn.Reader, error) {

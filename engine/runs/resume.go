@@ -90,6 +90,9 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if err := m.recordStart(operation); err != nil {
 		return nil, release, over(err)
 	}
+	if err := m.adoptDecisions(opts.Plan); err != nil {
+		return nil, release, over(err)
+	}
 	if err := m.openHooks(opts.Invocation); err != nil {
 		return nil, release, over(err)
 	}

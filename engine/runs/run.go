@@ -117,6 +117,9 @@ func (r *runner) createRun(ctx context.Context, plan *Plan, opts RunOptions) (re
 	if err := r.recordStart("run"); err != nil {
 		return release, err
 	}
+	if err := r.adoptDecisions(plan); err != nil {
+		return release, err
+	}
 	if err := r.openHooks(inv); err != nil {
 		return release, err
 	}
@@ -157,6 +160,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 			scrub.AddValue(in.Value)
 		}
 	}
+	env.decisions = &engine.Decisions{}
 	r := &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, state: history.NewState(), began: env.now(),
 		world: &world.World{Hosts: map[string]*world.Host{}}, phaseOf: map[string]*runPhase{},

@@ -26,6 +26,8 @@ type Access struct {
 	Survey   func(ctx context.Context, l engine.Look, endpoints []string) world.Cluster
 	Kept     *engine.Kept
 	Silence  engine.SilencePolicy
+
+	Decisions *engine.Decisions // of the plan or the run
 }
 
 // SurveyCluster reads the cluster, if the inventory has endpoints. A cluster that has replaced the
@@ -56,7 +58,7 @@ func (a Access) NewLook(p *engine.Program, host conn.Reader) engine.Look {
 	}
 	return engine.Look{
 		Host: host, Cluster: cluster, RunID: a.Identity.ID, StateDir: a.StateDir, Version: a.Version, Dial: a.Dial, At: at, AtNow: at, Kept: a.Kept,
-		Silence: a.Silence,
+		Silence: a.Silence, Decisions: a.Decisions,
 		DialFrom: func(ctx context.Context, name, addr string) (net.Conn, error) {
 			h, err := at(ctx, name)
 			if err != nil {

@@ -26,6 +26,8 @@ type Plan struct {
 	Counts   Counts
 	Headline Headline      // zero if the playbook states none, and for the rest of a past run
 	Losses   []engine.Loss // that are certain, and that the operator has yet to confirm
+	// Decisions are what its tasks have decided for the run; see engine.Decision.
+	Decisions engine.Decided
 	// Failed is the first thing that would stop the run: a condition that does not hold,
 	// a refusal, an unreachable host. Entries ends there.
 	Failed engine.Diagnostics

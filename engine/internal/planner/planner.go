@@ -123,10 +123,12 @@ func MakeRest(ctx context.Context, p *engine.Program, env Env, run Past) (*Plan,
 	m := newPlanner(p, env)
 	m.resumed = &pastRun{start: start, dead: map[string]error{}, aborts: run.Aborts, edits: run.Edits, format: run.Format}
 	m.past = past
+	m.env.Decisions.Continue(past.ListDecisions(), nil)
 	return m.make(ctx, p)
 }
 
 func newPlanner(p *engine.Program, env Env) *planner {
+	env.Decisions = &engine.Decisions{}
 	return &planner{
 		env:   limitConnecting(env),
 		past:  history.NewState(),
@@ -191,6 +193,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		return nil, err
 	}
 	m.listLosses()
+	m.plan.Decisions = m.env.Decisions.List()
 	m.addWarnings(p.Warnings)
 	for _, h := range p.Hooks {
 		m.addWarnings(h.Warnings)

@@ -2,6 +2,7 @@ package redact
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -91,6 +92,15 @@ func State(s *Scrubber, t *engine.Type, state json.RawMessage) json.RawMessage {
 		return string(again) + token[len(quoted):]
 	})
 	return json.RawMessage(JSON(masked, secret.Mask))
+}
+
+// Decisions masks decisions like the state of a task. A value may quote the cluster, such as the name of a key.
+func Decisions(s *Scrubber, decided engine.Decided) engine.Decided {
+	masked := maps.Clone(decided)
+	for key, value := range decided {
+		masked[key] = State(s, nil, value)
+	}
+	return masked
 }
 
 // RestoreState repairs a recorded state in which an ordinary secret is masked. Earlier releases did that even in

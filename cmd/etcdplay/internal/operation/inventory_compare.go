@@ -66,7 +66,7 @@ func Compare(ctx context.Context, l engine.Look, hosts []engine.HostSpec) (*Comp
 func findLive(ctx context.Context, l engine.Look, hosts []engine.HostSpec) (live world.Cluster, isOther bool, err error) {
 	survey := func(id string, endpoints []string) world.Cluster {
 		asking := l
-		asking.Cluster.ID, asking.Kept = id, &engine.Kept{} // a token of one cluster is not valid in another
+		asking.Cluster.ID, asking.Decisions, asking.Kept = id, nil, &engine.Kept{} // a token of one cluster is not valid in another
 		defer asking.Kept.Close()
 		return tasks.Survey(ctx, asking, endpoints)
 	}
