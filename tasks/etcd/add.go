@@ -97,7 +97,7 @@ func applyAdd(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArg
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
-	if err := checkPostponedSource(ctx, h, acc, s.ClusterID); err != nil {
+	if err := checkSource(ctx, h, acc); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
 	var added access.Listing

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,20 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
+)
+
+// sourceComparison says how far the run has come with the comparison for Q21. One comparison serves all its additions.
+const sourceComparison engine.Decision[comparisonState] = "source_comparison"
+
+type comparisonState string
+
+const (
+	// comparisonDue has not passed. A missing decision means the same.
+	comparisonDue comparisonState = "due"
+	// comparisonPostponed needs a pause, which a plan does not cause. Only the run's own comparison ends this state.
+	comparisonPostponed comparisonState = "postponed"
+	// comparisonSettled was made, was not needed, or was left out with a warning.
+	comparisonSettled comparisonState = "settled"
 )
 
 // precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
@@ -22,54 +34,77 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 	if err := access.PrecheckRoot(ctx, l, a, w); err != nil {
 		return err
 	}
-	staying := w.Cluster
-	if staying.Members = access.ListLiveVoters(staying); len(staying.Members) < 2 {
-		return nil
+	before, _ := sourceComparison.Get(l, "")
+	wasPostponed := before == comparisonPostponed
+	state, err := compareSourceInPlan(ctx, l, a.Reach, w.Cluster, wasPostponed)
+	if !wasPostponed {
+		sourceComparison.Set(l, "", state)
 	}
-	name := "source"
-	for _, m := range staying.Members {
-		name += " " + m.ID
-	}
-	return access.CheckOnce(l, name, func() error {
-		acc, err := access.New(l, a.Reach)
-		if err != nil {
-			return err
-		}
-		h, err := heavyOf(acc).Recall(ctx, staying)
-		if errors.Is(err, context.Canceled) {
-			return err
-		}
-		if errors.Is(err, heavy.ErrNoHarmlessWay) && !w.Cluster.Budget().IsExposed() {
-			memo.Put(l.Kept, staying.ID, sourceIsUncompared(true))
-			return heavyOf(acc).AnnouncePause(ctx, w.Cluster)
-		}
-		if why := whyNotCompared(h, err, staying); why != "" && l.Warn != nil {
-			l.Warn("The data of the members is not compared", fmt.Sprintf(
-				"The cause: %s. The new member copies the leader's data, which is not known to equal that of the others. To compare it first, run %s.",
-				why, advice.Inline("check", "--hash")))
-		}
-		return judgeSource(h.KeepComparable(), staying).Err()
-	})
+	return err
 }
 
-// sourceIsUncompared is remembered under the ID of a cluster whose plan has left the comparison to the run.
-type sourceIsUncompared bool
+func compareSourceInPlan(ctx context.Context, l engine.Look, r Reach, model world.Cluster, wasPostponed bool) (comparisonState, error) {
+	staying := model
+	if staying.Members = access.ListLiveVoters(model); len(staying.Members) < 2 {
+		return comparisonSettled, nil
+	}
+	acc, err := access.New(l, r)
+	if err != nil {
+		return comparisonDue, err
+	}
+	h, err := heavyOf(acc).Recall(ctx, staying)
+	if errors.Is(err, context.Canceled) {
+		return comparisonDue, err
+	}
+	needsPause := errors.Is(err, heavy.ErrNoHarmlessWay)
+	if needsPause && (wasPostponed || !model.Budget().IsExposed()) {
+		return comparisonPostponed, heavyOf(acc).AnnouncePauseFor(ctx, model, err)
+	}
+	if !wasPostponed {
+		warnOfUncomparedSource(l, whyNotCompared(h, err, staying))
+	}
+	if err := judgeSource(h.KeepComparable(), staying).Err(); err != nil {
+		return comparisonDue, err
+	}
+	return comparisonSettled, nil
+}
 
-// checkPostponedSource makes the comparison that precheckAdd has announced, before the first addition.
-func checkPostponedSource(ctx context.Context, h engine.Hands, acc *access.Cluster, clusterID string) error {
-	if isDue, _ := memo.Get[sourceIsUncompared](h.Kept, clusterID); !isDue {
+// checkSource makes the comparison before an addition, unless it is settled. The run leaves out a comparison that is
+// due only where a plan would, and in a rollback, for which no plan announces a pause.
+func checkSource(ctx context.Context, h engine.Hands, acc *access.Cluster) error {
+	state, _ := sourceComparison.Get(h.Look, "")
+	if state == comparisonSettled {
 		return nil
 	}
 	c, err := surveyKnown(ctx, acc)
 	if err != nil {
 		return err
 	}
-	compared, err := heavyOf(acc).CompareForChange(ctx, c)
-	if err := cmp.Or(err, judgeSource(compared.KeepComparable(), c).Err()); err != nil {
-		return err
+	if state == comparisonPostponed || len(access.ListLiveVoters(c)) >= 2 {
+		compared, err := heavyOf(acc).CompareForChange(ctx, c)
+		awaitsAnnouncement := errors.Is(err, heavy.ErrNoHarmlessWay) && !c.Budget().IsExposed() && !h.RollsBack
+		isRequired := state == comparisonPostponed || awaitsAnnouncement
+		if err != nil && (isRequired || ctx.Err() != nil) {
+			return err
+		}
+		if err != nil {
+			warnOfUncomparedSource(h.Look, err.Error())
+		}
+		if err := judgeSource(compared.KeepComparable(), c).Err(); err != nil {
+			return err
+		}
 	}
-	memo.Put(h.Kept, clusterID, sourceIsUncompared(false))
+	sourceComparison.Set(h.Look, "", comparisonSettled)
 	return h.GuardAgain(ctx)
+}
+
+// warnOfUncomparedSource does nothing if why is "".
+func warnOfUncomparedSource(l engine.Look, why string) {
+	if why != "" && l.Warn != nil {
+		l.Warn("The data of the members is not compared", fmt.Sprintf(
+			"The cause: %s. The new member copies the leader's data, which is not known to equal that of the others. To compare it first, run %s.",
+			why, advice.Inline("check", "--hash")))
+	}
 }
 
 // whyNotCompared says why a comparison that has ended with err is incomplete; "" if it is complete.

@@ -2,13 +2,11 @@ package etcd
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
 // A change of the leader fails some requests, and clients send them again to another member. A member
@@ -16,16 +14,16 @@ import (
 // over, or one request could meet both.
 const calmAfterMove = 1200 * time.Millisecond
 
-// lastMove is when this command has moved the leadership last.
-type lastMove struct{ atomic.Pointer[time.Time] }
+// lastMove is when this process has moved the leadership last.
+const lastMove engine.Transient[time.Time] = "leadership_moved"
 
 // awaitCalm waits before the removal of a member that still answers, if the leadership has just moved.
 func awaitCalm(ctx context.Context, a *access.Cluster, h engine.Hands, m world.Member) error {
-	moved := memo.Shared[lastMove](h.Look.Kept).Load()
-	if moved == nil || time.Since(*moved) > calmAfterMove || a.FindEndpoint(ctx, m) == "" {
+	moved, hasMoved := lastMove.Get(h.Look, "")
+	if !hasMoved || time.Since(moved) > calmAfterMove || a.FindEndpoint(ctx, m) == "" {
 		return nil
 	}
-	if !engine.Sleep(ctx, calmAfterMove-time.Since(*moved)) {
+	if !engine.Sleep(ctx, calmAfterMove-time.Since(moved)) {
 		return ctx.Err()
 	}
 	return h.GuardAgain(ctx)

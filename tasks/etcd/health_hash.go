@@ -47,6 +47,10 @@ func compareForHealth(ctx context.Context, a *access.Cluster, c world.Cluster) (
 
 // announcePause is the Precheck of a task that calls CompareForChange.
 func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Cluster) error {
+	if len(access.ListLiveVoters(model)) == 0 {
+		heavy.AllowUnforeseenPause(l, model)
+		return nil
+	}
 	if heavy.LargestInUse(model.Members) <= heavy.Tiny {
 		return nil
 	}

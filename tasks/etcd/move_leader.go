@@ -15,7 +15,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/connect"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
@@ -205,7 +204,7 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, acc *access.Cluster, a
 			h.Say("%s has not taken over the leadership yet (%s); trying again", next.Label(), rpctypes.ErrorDesc(err))
 			return false, fmt.Errorf("%s did not take over the leadership from %s: %w", next.Label(), leader.Label(), err)
 		}
-		memo.Shared[lastMove](h.Look.Kept).Store(new(time.Now()))
+		lastMove.Set(h.Look, "", time.Now())
 		r.Changed, r.To = true, c.UniqueLabel(*next)
 		return true, nil
 	})

@@ -15,28 +15,31 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/keydiff"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
-// removalLoss is remembered under the ID of a member, because the run has usually stopped the member before its removal.
-type removalLoss engine.Loss
+// removalLoss is decided by member ID while the member serves, because the run has usually stopped it before its removal.
+const removalLoss engine.Decision[engine.Loss] = "removal_loss"
 
 // findLossOfRemoval finds the writes that a serving voter has acknowledged, and that the voters which stay do not have.
 func findLossOfRemoval(ctx context.Context, l engine.Look, a RemoveArgs, w *world.World) engine.Loss {
 	id := memberlist.CanonicalID(a.ID)
-	planned, wasPlanned := memo.Get[removalLoss](l.Kept, id)
-	if wasPlanned && !l.Began.IsZero() {
-		return engine.Loss(planned)
+	decided, isDecided := removalLoss.Get(l, id)
+	m := w.Cluster.Member(id)
+	isRun := !l.Began.IsZero()
+	if m == nil || !hasServed(*m) || (isDecided && isRun) {
+		return decided
 	}
-	loss := compareLeavingMember(ctx, l, a.Reach, w.Cluster, id)
-	memo.Put(l.Kept, id, removalLoss(loss))
+	loss := compareLeavingMember(ctx, l, a.Reach, w.Cluster, *m)
+	if ctx.Err() == nil {
+		removalLoss.Set(l, id, loss)
+	}
 	return loss
 }
 
-func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model world.Cluster, id string) engine.Loss {
-	m := model.Member(id)
+func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model world.Cluster, leaving world.Member) engine.Loss {
+	id := leaving.ID
 	staying := lists.Filter(access.ListLiveVoters(model), func(other world.Member) bool { return other.ID != id })
-	if m == nil || m.Learner || !hasServed(*m) || len(staying) == 0 {
+	if leaving.Learner || len(staying) == 0 {
 		return engine.Loss{}
 	}
 	acc, err := access.New(l, r)
@@ -44,7 +47,6 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 		return engine.Loss{} // the task fails with this error before it removes anything
 	}
 	quorum := model.Budget().Quorum
-	leaving := *m
 	leaving.Health = world.Healthy // a plan may have stopped it in the model
 	model.Members = append([]world.Member{leaving}, staying...)
 	isOutvoted := false

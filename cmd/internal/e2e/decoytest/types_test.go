@@ -162,7 +162,7 @@ func (s *site) newLook() engine.Look {
 		c.PeerURLs[h.Name] = []string{h.PeerURL()}
 	}
 	return engine.Look{
-		Cluster: c, RunID: runID, Task: "task.tried", StateDir: s.dir, Kept: &engine.Kept{}, Dial: s.dial,
+		Cluster: c, RunID: runID, Task: "task.tried", StateDir: s.dir, Kept: &engine.Kept{}, Decisions: &engine.Decisions{}, Dial: s.dial,
 		At:  func(ctx context.Context, host string) (conn.Reader, error) { return s.box.Host(ctx, host) },
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {}, Warn: func(string, string) {},
 	}

@@ -17,20 +17,8 @@ import (
 // A plan asks the live cluster here for what a later task needs. What cannot be asked, because a member
 // does not answer, is left to the guards and to the task.
 
-// passed is remembered under the name of a check that has passed during this command.
-type passed struct{}
-
-// CheckOnce calls check unless one of this name has passed.
-func CheckOnce(l engine.Look, name string, check func() error) error {
-	if _, has := memo.Get[passed](l.Kept, name); has {
-		return nil
-	}
-	err := check()
-	if err == nil {
-		memo.Put(l.Kept, name, passed{})
-	}
-	return err
-}
+// rootNotRefused is remembered once the cluster was asked for the role root, and has not refused it.
+type rootNotRefused struct{}
 
 // ListLiveVoters returns the voters of a plan's model that served when the plan began.
 func ListLiveVoters(c world.Cluster) []world.Member {
@@ -45,21 +33,23 @@ func RequireRoot(ctx context.Context, l engine.Look, r Reach, c world.Cluster) e
 	if len(voters) == 0 || !hasCredentials {
 		return nil // without credentials, members that serve this program have no authentication
 	}
-	return CheckOnce(l, "root", func() error {
-		a, err := New(l, r)
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
-		defer cancel()
-		err = a.ReadFrom(ctx, voters[0].Endpoint, func(c *Client) error {
-			return rpctypes.Error(heavy.AskForRoot(c.RequestCtx, c.ActiveConnection()))
-		})
-		if errors.Is(err, conn.ErrRefused) {
-			return err
-		}
+	if _, wasAsked := memo.Get[rootNotRefused](l.Kept, "root"); wasAsked {
 		return nil
+	}
+	a, err := New(l, r)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
+	defer cancel()
+	err = a.ReadFrom(ctx, voters[0].Endpoint, func(c *Client) error {
+		return rpctypes.Error(heavy.AskForRoot(c.RequestCtx, c.ActiveConnection()))
 	})
+	if errors.Is(err, conn.ErrRefused) {
+		return err
+	}
+	memo.Put(l.Kept, "root", rootNotRefused{})
+	return nil
 }
 
 // PrecheckRoot is the Precheck of the types whose requests need the role root.

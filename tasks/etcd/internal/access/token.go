@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +17,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/silence"
 )
 
@@ -49,7 +49,13 @@ type sharedToken struct {
 }
 
 // KeptToken is the login that the engine keeps: for the run, or for the task alone.
-func KeptToken(l engine.Look) *sharedToken { return memo.Shared[sharedToken](l.Kept) }
+func KeptToken(l engine.Look) *sharedToken {
+	token, _ := l.Kept.Get("etcd login", func() io.Closer { return &sharedToken{} })
+	return token.(*sharedToken)
+}
+
+// Close implements io.Closer. etcd has no logout.
+func (*sharedToken) Close() error { return nil }
 
 // ForgetLogin drops the login of a run, and must be called when the cluster's data is replaced. A
 // simple token ends with an index of the log, and a member answers only when it has applied that

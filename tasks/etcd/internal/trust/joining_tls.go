@@ -11,16 +11,15 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
-// fitCertificates is remembered for a host on which etcd_certificates has found no problem.
-type fitCertificates bool
+// certificatesFit says, by host, whether etcd_certificates has found no problem.
+const certificatesFit engine.Decision[bool] = "certificates_fit"
 
 func observeCertificates(ctx context.Context, l engine.Look, a CertificatesArgs) (certificateFindings, error) {
 	found, err := checkCertificates(ctx, l, a)
-	memo.Put(l.Kept, l.Host.Name(), fitCertificates(err == nil && len(found.Problems) == 0))
+	certificatesFit.Set(l, l.Host.Name(), err == nil && len(found.Problems) == 0)
 	return found, err
 }
 
@@ -35,7 +34,7 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 		return []string{"it would admit clients without a certificate, which the members refuse; write their ca_file into server_tls in the inventory, " +
 			"and if your own template writes its settings, add trusted-ca-file there"}, nil
 	}
-	if fit, _ := memo.Get[fitCertificates](l.Kept, l.Host.Name()); fit {
+	if fit, _ := certificatesFit.Get(l, l.Host.Name()); fit {
 		return nil, nil
 	}
 	a := CertificatesArgs{ValidFor: new("1h"), MaxSkew: new("1h"), Member: readMember(start)}

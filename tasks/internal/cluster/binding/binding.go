@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
@@ -96,31 +96,35 @@ func (e *MismatchError) Error() string {
 		e.Endpoint, e.Found, e.Expected, advice.Inline("check"))
 }
 
-// surveyed is the cluster that a survey has found at some endpoints.
+// meantCluster is the cluster that the safety rules have judged last. It is decided only if the inventory has no ID.
+const meantCluster engine.Decision[surveyed] = "cluster"
+
+// surveyed is a cluster, and where surveys have found it. The zero value binds no request.
 type surveyed struct {
-	id        string
-	via       string
-	endpoints []string
-	leader    []string // its peer URLs
+	ID        string   `json:"id,omitempty"`
+	Endpoints []string `json:"endpoints,omitempty"` // see describeWays
 }
 
-func latestSurvey(l engine.Look) *atomic.Pointer[surveyed] {
-	return memo.Shared[atomic.Pointer[surveyed]](l.Kept)
+// describeWays returns each endpoint as URL, or as "URL via HOST".
+func describeWays(via string, endpoints []string) []string {
+	if via == "" {
+		return endpoints
+	}
+	return lists.Map(endpoints, func(endpoint string) string { return endpoint + " via " + via })
 }
 
 // ForJob returns the binding of a task's requests to endpoints, which it reaches via a host unless that is "". That is
-// the inventory's ID. Without one, it is the cluster of the command's latest survey, which the safety rules have judged,
-// if that survey has covered the endpoints.
+// the inventory's ID. Without one, it is the cluster of the latest survey, which the safety rules have judged, if surveys
+// of that cluster have covered the endpoints.
 func ForJob(l engine.Look, via string, endpoints []string) *Binding {
-	last := latestSurvey(l).Load()
-	if l.Cluster.ID != "" || last == nil {
+	if l.Cluster.ID != "" {
 		return To(l.Cluster.ID)
 	}
-	isElsewhere := func(endpoint string) bool { return !slices.Contains(last.endpoints, endpoint) }
-	if via != last.via || slices.ContainsFunc(endpoints, isElsewhere) {
+	meant, _ := meantCluster.Get(l, "")
+	if len(lists.Without(describeWays(via, endpoints), meant.Endpoints...)) > 0 {
 		return To("")
 	}
-	return To(last.id)
+	return To(meant.ID)
 }
 
 // NoteSurvey records a survey for ForJob. A cluster without a quorum binds no later task, because the job may be
@@ -130,22 +134,37 @@ func NoteSurvey(l engine.Look, via string, endpoints []string, c world.Cluster) 
 		ForgetSurvey(l)
 		return
 	}
-	found := surveyed{id: c.ID, via: via, endpoints: slices.Clone(endpoints)}
-	for _, m := range c.Members {
-		found.endpoints = append(found.endpoints, m.Endpoint)
-		found.endpoints = append(found.endpoints, m.ClientURLs...)
+	var leader leaderURLs
+	if m := c.Member(c.Leader); m != nil {
+		leader = m.PeerURLs
 	}
-	if leader := c.Member(c.Leader); leader != nil {
-		found.leader = leader.PeerURLs
+	memo.Put(l.Kept, "latest", leader)
+	if l.Cluster.ID != "" {
+		return
 	}
-	latestSurvey(l).Store(&found)
+	meant, _ := meantCluster.Get(l, "")
+	if meant.ID != c.ID {
+		meant = surveyed{ID: c.ID}
+	}
+	ofMembers := lists.FlatMap(c.Members, func(m world.Member) []string { return append([]string{m.Endpoint}, m.ClientURLs...) })
+	covered := lists.Without(slices.Concat(endpoints, ofMembers), "")
+	meant.Endpoints = lists.Union(meant.Endpoints, describeWays(via, covered)) // so that few surveys add a line to the run journal
+	meantCluster.Set(l, "", meant)
 }
 
 // ForgetSurvey must be called by a task that gives the cluster another ID.
-func ForgetSurvey(l engine.Look) { latestSurvey(l).Store(nil) }
+func ForgetSurvey(l engine.Look) {
+	memo.Put(l.Kept, "latest", leaderURLs(nil))
+	if _, isDecided := meantCluster.Get(l, ""); isDecided {
+		meantCluster.Set(l, "", surveyed{})
+	}
+}
+
+// leaderURLs is the peer URLs of the leader in a survey.
+type leaderURLs []string
 
 // HadLeader reports whether the latest survey has found the leader on a host. That is a hint, and no basis for a guard.
 func HadLeader(l engine.Look, host string) bool {
-	last := latestSurvey(l).Load()
-	return last != nil && world.SharesAddress(last.leader, l.Cluster.PeerURLs[host])
+	leader, _ := memo.Get[leaderURLs](l.Kept, "latest")
+	return world.SharesAddress(leader, l.Cluster.PeerURLs[host])
 }

@@ -151,7 +151,7 @@ func TestEachAnswer(t *testing.T) {
 }
 
 func TestForJob(t *testing.T) {
-	l := engine.Look{Kept: &engine.Kept{}}
+	l := engine.Look{Decisions: &engine.Decisions{}} // and nothing is kept
 	check := func(name, endpoint, want string) {
 		if got := ForJob(l, "", []string{endpoint}).ID(); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
@@ -162,9 +162,17 @@ func TestForJob(t *testing.T) {
 	NoteSurvey(l, "", []string{"one", "two"}, found)
 	check("after a survey", "two", "a")
 	check("at other endpoints", "three", "")
+	NoteSurvey(l, "jump", []string{"three"}, found)
+	check("after a survey from another place", "two", "a")
+	check("at an endpoint of that place", "three", "")
 	l.Cluster.ID = "b"
 	check("with an ID in the inventory", "one", "b")
 	l.Cluster.ID = ""
 	ForgetSurvey(l)
 	check("after a restore", "one", "")
+	NoteSurvey(l, "", []string{"two"}, found)
+	found.ID = "c"
+	NoteSurvey(l, "", []string{"one"}, found)
+	check("after a survey of the new cluster", "one", "c")
+	check("at an endpoint of the old cluster", "two", "")
 }

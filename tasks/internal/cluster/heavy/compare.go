@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
 // Compare compares the data of the voters in a way that clients do not notice: by HashKV if each member hashes quickly,
@@ -50,15 +50,15 @@ type comparer struct {
 	mayExtend bool
 }
 
-// comparisons is how many comparisons a task has begun.
-type comparisons int
+// comparisons is how many comparisons each task has begun.
+const comparisons engine.Transient[int] = "comparisons"
 
 // mostExtended is how many comparisons of a task get more time. A task that waits for equal data has to end.
 const mostExtended = 3
 
 func (c Cluster) begin(ctx context.Context, cluster world.Cluster) *comparer {
-	earlier, _ := memo.Get[comparisons](c.Look.Kept, c.Look.Task)
-	memo.Put(c.Look.Kept, c.Look.Task, earlier+1)
+	earlier, _ := comparisons.Get(c.Look, c.Look.Task)
+	comparisons.Set(c.Look, c.Look.Task, earlier+1)
 	readable := listReadable(cluster)
 	return &comparer{
 		Cluster: c, cluster: cluster, readable: readable, loads: c.readLoadsOnce(ctx, readable),

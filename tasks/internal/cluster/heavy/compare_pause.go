@@ -16,9 +16,8 @@ import (
 // A change that depends on a comparison gets one even if no harmless way exists, provided that its plan says so, and
 // that the quorum can do without each member in turn.
 
-// pausePlanned is kept under the ID of a cluster whose members a plan has seen. It says whether the plan has announced
-// a pause. A restored cluster has none, because its size is not known before.
-type pausePlanned bool
+// mayPause says, by cluster ID, whether a plan has allowed a pause. The ID is "" for a cluster that the run creates.
+const mayPause engine.Decision[bool] = "may_pause"
 
 // CompareForChange is Compare for a run whose plan has called AnnouncePause. If no harmless way exists, it compares by
 // HashKV, however long each member pauses. The error wraps ErrNoHarmlessWay if it may not do that.
@@ -30,10 +29,8 @@ func (c Cluster) CompareForChange(ctx context.Context, cluster world.Cluster) (*
 	if cluster.Budget().IsExposed() {
 		return h, refusePause(err)
 	}
-	isAnnounced, wasSeen := memo.Get[pausePlanned](c.Look.Kept, cluster.ID)
-	if wasSeen && !bool(isAnnounced) {
-		return h, fmt.Errorf("%w. HashKV would pause each member, which the plan has not announced. "+
-			"Resume the run: its plan then announces the pause, if that is still needed", err)
+	if !isPauseAllowed(c.Look, cluster.ID) {
+		return h, refuseUnannouncedPause(c.Look, err)
 	}
 	k := c.begin(ctx, cluster)
 	k.warnOfPause(err)
@@ -49,23 +46,43 @@ func (c Cluster) CompareForChange(ctx context.Context, cluster world.Cluster) (*
 // no harmless way, or because this machine has no room for a snapshot. It returns an error if the run may not pause the
 // members then. cluster is the model at the time of the comparison.
 func (c Cluster) AnnouncePause(ctx context.Context, cluster world.Cluster) error {
+	return c.AnnouncePauseFor(ctx, cluster, nil)
+}
+
+// AnnouncePauseFor is AnnouncePause for a caller whose own comparison has found no harmless way, with that error.
+func (c Cluster) AnnouncePauseFor(ctx context.Context, cluster world.Cluster, cause error) error {
 	readable := listReadable(cluster)
 	if cluster.Budget().Healthy < 2 || LargestInUse(readable) <= Tiny {
 		return nil
 	}
 	k := &comparer{Cluster: c, cluster: cluster, readable: readable, loads: c.readLoadsOnce(ctx, readable)}
-	cause := k.foreseePause(ctx)
-	wasAnnounced, _ := memo.Get[pausePlanned](c.Look.Kept, cluster.ID)
+	if cause == nil {
+		cause = k.foreseePause(ctx)
+	}
+	wasAnnounced, _ := mayPause.Get(c.Look, cluster.ID)
 	switch {
 	case cause == nil:
-		memo.Put(c.Look.Kept, cluster.ID, wasAnnounced)
+		mayPause.Set(c.Look, cluster.ID, wasAnnounced)
 	case cluster.Budget().IsExposed():
 		return refusePause(cause)
 	default:
 		k.warnOfPause(cause)
-		memo.Put(c.Look.Kept, cluster.ID, pausePlanned(true))
+		mayPause.Set(c.Look, cluster.ID, true)
 	}
 	return nil
+}
+
+// AllowUnforeseenPause takes the place of AnnouncePause if the plan can ask no member of the cluster, as in a restore. The
+// size of the data is then not known, and the recovery must not stop at its proof. The run warns if it needs the pause.
+func AllowUnforeseenPause(l engine.Look, model world.Cluster) { mayPause.Set(l, model.ID, true) }
+
+// isPauseAllowed is false if no plan has decided on the pause.
+func isPauseAllowed(l engine.Look, clusterID string) bool {
+	isAllowed, isDecided := mayPause.Get(l, clusterID)
+	if !isDecided {
+		isAllowed, _ = mayPause.Get(l, "")
+	}
+	return isAllowed
 }
 
 // foreseePause returns why the members will have no harmless comparison; nil if no such cause is known.
@@ -78,6 +95,14 @@ func (k *comparer) foreseePause(ctx context.Context) error {
 		return ErrNoRoom
 	}
 	return nil
+}
+
+func refuseUnannouncedPause(l engine.Look, cause error) error {
+	err := fmt.Errorf("%w. HashKV would pause each member, which the plan has not announced", cause)
+	if l.RollsBack { // no plan prechecks its tasks
+		return err
+	}
+	return fmt.Errorf("%w. Resume the run: its plan then announces the pause, if that is still needed", err)
 }
 
 func refusePause(cause error) error {

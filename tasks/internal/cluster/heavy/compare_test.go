@@ -376,6 +376,38 @@ func TestUnannouncedPauseWaitsForTheNextPlan(t *testing.T) {
 	})
 }
 
+func TestPauseNeedsADecision(t *testing.T) {
+	announce := func(t *testing.T, c *fakeCluster) {
+		if err := c.AnnouncePause(t.Context(), c.surveyed); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restore := func(_ *testing.T, c *fakeCluster) { AllowUnforeseenPause(c.Look, world.Cluster{Replaced: true}) }
+	for name, test := range map[string]struct {
+		plan   func(*testing.T, *fakeCluster)
+		pauses bool
+	}{
+		"no plan":          {plan: func(*testing.T, *fakeCluster) {}},
+		"announced":        {plan: announce, pauses: true},
+		"restored cluster": {plan: restore, pauses: true},
+		"the cluster before a restore": {plan: func(t *testing.T, c *fakeCluster) {
+			restore(t, c)
+			mayPause.Set(c.Look, c.surveyed.ID, false)
+		}},
+	} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			c.Look.Kept = nil
+			c.evict()
+			c.removeScratch()
+			test.plan(t, c)
+			_, err := c.CompareForChange(t.Context(), c.surveyed)
+			if hasPaused := len(c.hashed) > 0; hasPaused != test.pauses || (err == nil) != test.pauses {
+				t.Errorf("got %v after hashes of %v, want a pause: %t", err, c.hashed, test.pauses)
+			}
+		})
+	}
+}
+
 func TestQuorumIsNeverPaused(t *testing.T) {
 	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
 		c.evict()
@@ -394,6 +426,7 @@ func TestLongHashesWaitForEachOther(t *testing.T) {
 	withCluster(t, "after an abandoned one", func(t *testing.T, c *fakeCluster) {
 		c.evict()
 		c.removeScratch()
+		mayPause.Set(c.Look, c.surveyed.ID, true)
 		abandoned, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if h, err := c.CompareForChange(abandoned, c.surveyed); err == nil || h.AllEqual() {

@@ -82,7 +82,7 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 			ID: fmt.Sprint(id), Name: name, Endpoint: name, Health: world.Healthy, Revision: m.revision, InUse: fakeBytes, Size: fakeBytes,
 		})
 	}
-	c.Look = engine.Look{Kept: &engine.Kept{}}
+	c.Look = engine.Look{Kept: &engine.Kept{}, Decisions: &engine.Decisions{}}
 	c.Send = func(ctx context.Context, endpoint string, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()

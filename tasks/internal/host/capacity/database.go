@@ -6,7 +6,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
 // database is the one that a new member receives. It is empty in a new cluster, and under the v2 API.
@@ -34,8 +33,8 @@ func findDatabase(l engine.Look, c *world.Cluster) database {
 		}
 	}
 	if len(sizes) == 0 {
-		restored, _ := memo.Get[restoredSize](l.Kept, l.Cluster.Name)
-		return database{least: int64(restored), most: int64(restored), isUnknown: c.Replaced && restored == 0}
+		restored, _ := restoredSize.Get(l, "")
+		return database{least: restored, most: restored, isUnknown: c.Replaced && restored == 0}
 	}
 	d := database{least: slices.Min(sizes), most: slices.Max(sizes), isLive: true, mayShrink: c.Compacted || c.Vague}
 	if leader := c.Member(c.Leader); leader != nil {
@@ -44,15 +43,16 @@ func findDatabase(l engine.Look, c *world.Cluster) database {
 	return d
 }
 
-// A restored cluster has no member that a plan could ask. So the size is followed from the snapshot file.
-type (
-	uploadedSize int64
-	restoredSize int64
+// A restored cluster has no member that a plan could ask. So the size is followed from the snapshot file. The size of
+// just any upload is not recorded, because the file may hold a secret.
+const (
+	uploadedSize engine.Transient[int64] = "uploaded_size"
+	restoredSize engine.Decision[int64]  = "restored_size"
 )
 
 // NoteUpload remembers the size of a file that is going to be sent to the host of l.
 func NoteUpload(l engine.Look, file string, bytes int64) {
-	memo.Put(l.Kept, l.Host.Name()+":"+file, uploadedSize(bytes))
+	uploadedSize.Set(l, l.Host.Name()+":"+file, bytes)
 }
 
 // NoteRestore remembers that the cluster gets its database from a snapshot on the host of l.
@@ -60,11 +60,11 @@ func NoteRestore(ctx context.Context, l engine.Look, snapshot string) {
 	if l.Host == nil || snapshot == "" {
 		return
 	}
-	if bytes, isUploaded := memo.Get[uploadedSize](l.Kept, l.Host.Name()+":"+snapshot); isUploaded {
-		memo.Put(l.Kept, l.Cluster.Name, restoredSize(bytes))
+	if bytes, isUploaded := uploadedSize.Get(l, l.Host.Name()+":"+snapshot); isUploaded {
+		restoredSize.Set(l, "", bytes)
 		return
 	}
 	if info, err := l.Host.Stat(ctx, snapshot); err == nil && info.Mode.IsRegular() { // else Check warns
-		memo.Put(l.Kept, l.Cluster.Name, restoredSize(info.Size))
+		restoredSize.Set(l, "", info.Size)
 	}
 }

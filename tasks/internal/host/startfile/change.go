@@ -11,7 +11,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
 // Change is new content for a file that the settings of a member name. It is parsed and judged in the plan. A run
@@ -30,7 +29,7 @@ type Change struct {
 
 // Expect tells the later tasks of a plan what a file is going to contain: one of them may name it in a setting.
 func Expect(l engine.Look, file string, content []byte) {
-	memo.Put(l.Kept, l.Host.Name()+":"+file, planned(content))
+	plannedContent.Set(l, l.Host.Name()+":"+file, content)
 }
 
 // FindChange returns nil unless the start names the file, directly or through links. Who is locked out counts only

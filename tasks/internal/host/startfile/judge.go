@@ -17,11 +17,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
-// planned is the content that a task is going to give a file. The model of a plan lacks that of an upload.
-type planned []byte
+// plannedContent is what a task is going to give a file. The model of a plan lacks the content of an upload. It may be a
+// private key, and the run reads the real file.
+const plannedContent engine.Transient[[]byte] = "planned_content"
 
 // load reads files as they are after the changes of a plan. Of one whose content only the run knows, nothing is known.
 func (s *Set) load(ctx context.Context, l engine.Look, r conn.Reader, files []*pki.File) error {
@@ -37,7 +37,7 @@ func (s *Set) load(ctx context.Context, l engine.Look, r conn.Reader, files []*p
 			continue
 		}
 		*f, s.replaced = pki.File{Path: f.Path, Content: f.Content}, append(s.replaced, f.Path)
-		if text, ok := memo.Get[planned](l.Kept, r.Name()+":"+f.Path); ok {
+		if text, ok := plannedContent.Get(l, r.Name()+":"+f.Path); ok {
 			f.Parse(text)
 		}
 	}

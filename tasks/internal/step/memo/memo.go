@@ -1,6 +1,7 @@
-// Package memo remembers what a task has found by reading a large file, so that later tasks of the
+// Package memo remembers what a task has read, such as the checksum of a large file, so that later tasks of the
 // same command need not read it again. It knows when a file counts as unchanged. It must not know
-// what the files contain. Nothing is stored: a resumed run reads everything anew.
+// what the files contain. Nothing is stored: a resumed run reads everything anew. So a value that a task
+// cannot do without, and cannot read again, is an engine.Decision.
 package memo
 
 import (

@@ -3,7 +3,6 @@ package save
 import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
 func (s saveState) describeV2Keys() string {
@@ -21,18 +20,18 @@ func (s saveState) warnOfV2Keys() engine.Diagnostic {
 	}
 }
 
-// planHasWarned is remembered for the run. A plan does not observe a save that follows a change.
-type planHasWarned bool
+// planHasWarned is missing if the save follows a change, because a plan does not observe it then.
+const planHasWarned engine.Decision[bool] = "warned_of_v2_keys"
 
 func (s saveState) notePlanWarning(l engine.Look) {
-	if l.Warn == nil {
-		memo.Put(l.Kept, l.Cluster.Name, planHasWarned(s.V2Keys > 0))
+	if l.Warn == nil && s.V2Keys > 0 {
+		planHasWarned.Set(l, "", true)
 	}
 }
 
 func (s saveState) warnUnlessPlanHas(l engine.Look) {
-	hasWarned, _ := memo.Get[planHasWarned](l.Kept, l.Cluster.Name)
-	if s.V2Keys > 0 && !bool(hasWarned) && l.Warn != nil {
+	hasWarned, _ := planHasWarned.Get(l, "")
+	if s.V2Keys > 0 && !hasWarned && l.Warn != nil {
 		warning := s.warnOfV2Keys()
 		l.Warn(warning.Summary, warning.Detail)
 	}
