@@ -73,7 +73,7 @@ races-tasks:
 	$(RACE) ./tasks/etcd ./tasks/snapshot/... ./tasks/... ./cmd/etcdplay/hosts/... ./cmd/etcdplay/fleet
 
 kills-engine: ## kills the engine itself at each point, which needs a build tag
-	$(GO) test -vet=off -tags faultinject -run KilledAnywhere ./engine/runs
+	$(GO) test -vet=off -tags faultinject -run 'KilledAnywhere|Forgetting' ./engine/runs
 
 build-macos:
 	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -o /dev/null ./cmd/etcdplay

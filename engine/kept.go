@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// Kept holds what tasks leave for later tasks, such as a connected client, until the
-// command ends. It only saves time: a task does the same without it. The zero Kept is
-// ready for use by several goroutines; a nil one keeps nothing.
+// Kept holds connections and readings for later tasks, until the command ends. It only saves time: a task that misses a
+// reading reads again. What a later task relies on is a Decision. The zero Kept is ready for use by several
+// goroutines; a nil one keeps nothing.
 type Kept struct {
 	// Command holds what outlasts this Kept, for a command of several runs such as repair. It is nil if this Kept is
 	// that of the whole command. It gets only findings, and nothing that must be closed.
@@ -20,7 +20,7 @@ type Kept struct {
 // Get returns the thing kept under that name, and calls make if there is none. If kept
 // is false, the caller has to close it.
 func (k *Kept) Get(name string, make func() io.Closer) (thing io.Closer, kept bool) {
-	if k == nil {
+	if k == nil || isForgotten(name) {
 		return make(), false
 	}
 	k.mu.Lock()

@@ -89,6 +89,8 @@ type suite struct {
 //   - Gone does not report the effect as gone right after Apply.
 //   - After Apply, Plan finds nothing to do, and a second Apply changes nothing.
 //   - Advance accepts the predicted results and the real ones.
+//   - All this holds with a Look whose Kept forgets everything, and in which every engine.Decision is missing. With a
+//     Kept that remembers, Observe, Plan and Guard reach the same verdicts.
 func Run(t testing.TB, typ *engine.Type, c Case) {
 	t.Helper()
 	CheckSpec(t, typ)
@@ -105,6 +107,7 @@ func Run(t testing.TB, typ *engine.Type, c Case) {
 	before := b.observe(t)
 	planned, predicted := b.plan(t, before, c.World)
 	b.guard(t, before)
+	b.testRemembering(t, planned)
 	switch {
 	case c.Already:
 		b.testNothingToDo(t, before, planned, predicted)
@@ -142,6 +145,7 @@ func Args(typ *engine.Type, given map[string]cty.Value) cty.Value {
 	return cty.ObjectVal(attrs)
 }
 
+// look has a nil Kept, which forgets every reading at once.
 func (b *suite) look() engine.Look {
 	return engine.Look{
 		Host: b.Host, Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial, Began: b.Began, StateDir: b.StateDir,

@@ -3,6 +3,7 @@ package enginetest
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -165,6 +166,29 @@ func TestRunFindsBrokenTypes(t *testing.T) {
 				return engine.NotDone, noteResults{}, nil
 			}
 		}, `Settle after Apply: "not done"`},
+		{"Observe decides by Kept", func(s *noteSpec, _ string) {
+			right := s.Observe
+			s.Observe = func(ctx context.Context, l engine.Look, a noteArgs) (noteState, error) {
+				isFirst := false
+				l.Kept.Get("seen", func() io.Closer {
+					isFirst = true
+					return io.NopCloser(nil)
+				})
+				if !isFirst {
+					return noteState{a.Text}, nil
+				}
+				return right(ctx, l, a)
+			}
+		}, "Plan with a Kept that remembers: needed is false"},
+		{"Apply relies on Kept", func(s *noteSpec, _ string) {
+			right := s.Apply
+			s.Apply = func(ctx context.Context, h engine.Hands, a noteArgs, st noteState) (noteResults, error) {
+				if _, isKept := h.Kept.Get("allowed", func() io.Closer { return io.NopCloser(nil) }); !isKept {
+					return noteResults{}, os.ErrPermission
+				}
+				return right(ctx, h, a, st)
+			}
+		}, "Apply: permission denied"},
 		{"the model stays behind", func(s *noteSpec, _ string) {
 			s.Advance = func(string, string, noteArgs, noteResults, *world.World) {}
 		}, "the model says nothing"},

@@ -33,6 +33,31 @@ func (b *suite) testRead(t testing.TB) {
 	}
 }
 
+// testRemembering tests that a run which finds the readings of its plan in Look.Kept decides like one that does not.
+func (b *suite) testRemembering(t testing.TB, forgetting engine.Planned) {
+	t.Helper()
+	l := b.look()
+	l.Kept = &engine.Kept{}
+	defer l.Kept.Close()
+	var s engine.State
+	for range 2 { // the first observation fills the Kept
+		ctx, cancel := b.ctx(t)
+		var err error
+		s, err = b.typ.Observe(ctx, l, b.args)
+		cancel()
+		if err != nil {
+			t.Fatalf("Observe with a Kept that remembers: %v", err)
+		}
+	}
+	given := b.planning(b.World)
+	if planned, _ := b.typ.Plan(given, b.args, s); planned.Needed != forgetting.Needed {
+		t.Errorf("Plan with a Kept that remembers: needed is %t (%s), and %t with one that forgets", planned.Needed, planned.Summary, forgetting.Needed)
+	}
+	if v := b.typ.Guard(given.Host, b.args, s, given.World); !v.OK() {
+		t.Errorf("Guard with a Kept that remembers: %v", v.Err())
+	}
+}
+
 // testNothingToDo tests that a change does nothing where everything is done already.
 func (b *suite) testNothingToDo(t testing.TB, s engine.State, planned engine.Planned, predicted cty.Value) {
 	t.Helper()

@@ -46,6 +46,7 @@ type scenario struct {
 	usual   int    // points to take if nothing else is said; zero means usualPoints
 	only    string // if not "", all points are taken whose names begin with this, and no others
 	aborts  bool   // a killed run is aborted and begun anew, and not resumed
+	forgets bool   // the killed runs and their resumes keep no reading, unlike the undisturbed run
 	box     *sandbox.Sandbox
 	state   string
 	args    []string                   // of `etcdplay run`
@@ -149,7 +150,7 @@ func (s *scenario) kill(n int, name string, want ending) {
 	begun := time.Now()
 	before := s.runs()
 	at := []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}
-	code, out := s.etcdplay(at, append([]string{"run", "--yes"}, s.args...)...)
+	code, out := s.etcdplay(s.withForgetting(at), append([]string{"run", "--yes"}, s.args...)...)
 	if code != -int(syscall.SIGKILL) {
 		s.t.Errorf("point %d (%s): exit code %d, want to be killed\n%s", n, name, code, out)
 	}
@@ -173,7 +174,7 @@ func (s *scenario) kill(n int, name string, want ending) {
 		if try == 0 {
 			env = drawSecondKill(s.t, n)
 		}
-		code, out = s.etcdplay(env, command...)
+		code, out = s.etcdplay(s.withForgetting(env), command...)
 		history = append(history, out)
 	}
 	s.during = func() string {
