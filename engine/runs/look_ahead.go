@@ -26,12 +26,17 @@ type lookAhead struct {
 	mu      sync.Mutex
 	isClear bool     // the last plan has judged all tasks, and none was an obstacle
 	planned []string // the addresses of the changes before which the run has planned
+	// announced has the summaries of the announcements that the operator has seen.
+	announced []string
 }
 
 // follow notes the plan that the operator has seen.
 func (a *lookAhead) follow(plan *Plan, isResumed bool) {
 	doubtful, _ := plan.FirstObstacle()
 	a.isClear = (doubtful == nil || !isResumed) && !planner.RemovesUnknownMember(plan)
+	for _, d := range planner.ListAnnouncements(plan) {
+		a.announced = append(a.announced, d.Summary)
+	}
 }
 
 // checkRest refuses a change that puts a member at risk if a later task is certain to stop the run.
@@ -49,9 +54,24 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	if err != nil {
 		return nextStage, err
 	}
+	if err := c.adoptPlanAhead(rest); err != nil {
+		return nextStage, err
+	}
 	c.ahead.follow(rest, true)
 	c.ahead.planned = append(c.ahead.planned, c.address)
 	return observeAgain, nil
+}
+
+// adoptPlanAhead takes the decisions of a plan that nobody has seen, such as what a member loses that is about to be
+// stopped. So it shows what only that plan announces. The caller holds ahead.mu.
+func (c *change) adoptPlanAhead(rest *Plan) error {
+	for _, d := range planner.ListAnnouncements(rest) {
+		if !slices.Contains(c.ahead.announced, d.Summary) {
+			c.ahead.announced = append(c.ahead.announced, d.Summary)
+			c.warn(d)
+		}
+	}
+	return c.adoptDecisions(rest)
 }
 
 // planAhead plans what is left of the run. It returns an error if a later task is certain to stop the run.

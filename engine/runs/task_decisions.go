@@ -10,8 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/redact"
 )
 
-// adoptDecisions gives the tasks the decisions in the run journal, and over them those of this process's plan, which
-// may be nil.
+// adoptDecisions gives the tasks the decisions in the run journal, and over them those of a plan, which may be nil.
 func (r *runner) adoptDecisions(plan *Plan) error {
 	all := readState(r, (*history.State).ListDecisions)
 	var changed engine.Decided

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +22,7 @@ const (
 type decider struct {
 	inPlan, inRun string // "" decides nothing
 	isBroken      bool
+	destroys      bool // so that a run without a plan makes one before the task
 
 	seenByPlan, seenByRun string
 }
@@ -36,10 +38,14 @@ func describeDecisions(l engine.Look) string {
 
 func (b *bench) deciding(d *decider) *engine.Program {
 	ty := b.site.addType(func(s *engine.Spec[addArgs, addState, addResults]) {
+		if d.destroys {
+			s.Effect = engine.Destroy
+		}
 		s.Precheck = func(_ context.Context, l engine.Look, _ addArgs, _ *world.World) error {
 			d.seenByPlan = describeDecisions(l)
 			if d.inPlan != "" {
 				testedDecision.Set(l, "a", d.inPlan)
+				l.Warn("Decided: "+d.inPlan, "")
 			}
 			testedTransient.Set(l, "a", "only in the plan")
 			return nil
@@ -102,6 +108,18 @@ func TestDecisionsBelongToOnePlan(t *testing.T) {
 	}
 	wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitOK)
 	wantDecision(t, "a run without a plan", d.seenByRun, "missing")
+}
+
+func TestPlanWithinARunAnnouncesItsDecisions(t *testing.T) {
+	b, d := newBench(t), &decider{inPlan: "planned", isBroken: true, destroys: true}
+	p := b.deciding(d)
+	wantCode(t, b.run(p), ExitFailed)
+	d.inPlan, d.isBroken, b.events = "planned ahead", false, nil
+	wantCode(t, b.resume(p), ExitOK)
+	wantDecision(t, "a resume that plans its rest", d.seenByRun, "planned ahead")
+	if !slices.ContainsFunc(b.events, func(e Event) bool { return e.Message == "Decided: planned ahead" }) {
+		t.Error("the operator has not seen the warning of that plan")
+	}
 }
 
 func TestRecordedDecisionsHaveNoSecret(t *testing.T) {

@@ -35,11 +35,16 @@ type Plan struct {
 	// GoOn is the command that leads on if a resume is refused, and Advice is the sentence before it.
 	Advice, GoOn string
 
+	announcements engine.Diagnostics // see ListAnnouncements
+
 	cause          error     // why Failed is set, for the exit code; nil if it is not
 	removesUnknown bool      // see RemovesUnknownMember
 	obstacle       *Obstacle // see FindCertainObstacle
 	rejected       []Entry   // tasks whose results fail their postconditions
 }
+
+// ListAnnouncements returns the warnings of the prechecks. They tell the operator what the plan's decisions mean.
+func ListAnnouncements(p *Plan) engine.Diagnostics { return p.announcements }
 
 // ListEvaluated returns the entries, the changes in their outlines, and the tasks whose results only a finding may
 // quote. All may have secrets.

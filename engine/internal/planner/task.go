@@ -352,7 +352,11 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 	}
 	look := w.newLook(host)
 	look.Resumes = w.resumed != nil
-	look.Warn = func(summary, detail string) { w.addWarnings(engine.Diagnostics{{Summary: summary, Detail: detail}}) }
+	look.Warn = func(summary, detail string) {
+		warning := asWarning(engine.Diagnostic{Summary: summary, Detail: detail})
+		w.addWarnings(engine.Diagnostics{warning})
+		w.plan.announcements = append(w.plan.announcements, warning)
+	}
 	defer w.reportIfSlow(*e, &look)()
 	err := t.Type.Precheck(ctx, look, e.Args, w.world)
 	var refusal *world.Refusal
