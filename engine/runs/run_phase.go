@@ -192,9 +192,11 @@ func (p *runPhase) emitEnd(status Status) {
 
 // recordBeginning records that the phase begins, and what stays done of a failed attempt.
 func (p *runPhase) recordBeginning() error {
-	l := decide(p.runWalk, func(w next.Walk) history.PhaseLine {
-		return w.Begin(p.ph, next.Present{Types: p.env.Types, Cluster: &p.world.Cluster})
-	})
+	now := next.Present{Types: p.env.Types, Cluster: &p.world.Cluster}
+	if err := decide(p.runWalk, func(w next.Walk) next.Decision { return w.MayBegin(p.ph, now) }).Err(); err != nil {
+		return err
+	}
+	l := decide(p.runWalk, func(w next.Walk) history.PhaseLine { return w.Begin(p.ph, now) })
 	l.At = p.env.now()
 	return p.record(l)
 }

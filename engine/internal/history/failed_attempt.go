@@ -125,3 +125,8 @@ func copyTasks[V any](to, from map[string]V, fits func(address string) bool) {
 // IsOutOfOrder reports whether a round of the task was reached before an achievement that its phase has kept. Only some
 // of those rounds run again, so the run journal no longer has them in the order of the playbook.
 func (f *State) IsOutOfOrder(task string) bool { return hasTask(f.unordered, task) }
+
+// IsLastChange reports whether no later attempt at the round has ended.
+func (f *State) IsLastChange(r PastRound) bool {
+	return !slices.ContainsFunc(f.Attempts[r.Turn+1:], func(a Attempt) bool { return a.Done != nil && a.Done.Task == r.Address })
+}

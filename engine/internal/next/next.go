@@ -7,7 +7,7 @@
 //	Start                once: is there a walk at all?
 //	Walk.BeforePhase     for each phase: does the way back come first?
 //	Walk.Phase           is it skipped, begun or continued, or does its rescue come first? See also Walk.AfterRescue.
-//	Walk.Begin           if it begins again: what has it achieved, and what runs again?
+//	Walk.Begin           if it begins again: what has it achieved, and what runs again? Walk.MayBegin comes first.
 //	Walk.Task            for each task of the phase: does an abort stop here?
 //	Walk.Round           for each round, also of a cleanup: is it restored, settled or run?
 //	Walk.KeepChoices     which results keep the value with which a change has begun? See also Walk.Conditions.

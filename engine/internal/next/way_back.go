@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -45,14 +44,12 @@ func (w Walk) BeforePhase(ph *engine.Phase, live *world.Cluster) Decision {
 		return Decision{Action: Close, Reason: "the run was rolled back"}
 	case back.State == history.WayBackDone:
 		return Decision{Action: Refuse, Reason: fmt.Sprintf(
-			"run %s has failed and was rolled back, so it cannot be resumed. Close it with %s, fix the cause, and start a new run",
-			id, advice.Inline("abort", id))}
+			"run %s has failed and was rolled back, so it cannot be resumed", id)}
 	case back.IsUnfinished() && back.Task == w.addressOf(t):
 		return Decision{Action: FinishWayBack, Reason: "the way back has made changes"}
 	case servesOldCluster && !w.Aborts: // somebody else has gone back
 		return Decision{Action: Refuse, Reason: fmt.Sprintf(
-			"the old cluster %s serves again, so this run cannot be resumed. Close it with %s, and start a new run",
-			w.State.Began, advice.Inline("abort", id))}
+			"the old cluster %s serves again, so this run cannot be resumed", w.State.Began)}
 	}
 	return Decision{Action: Continue, Reason: "the way back has left no change"}
 }

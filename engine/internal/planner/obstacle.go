@@ -119,7 +119,7 @@ func (m *planner) refuseAtObstacle() {
 		return
 	}
 	m.plan.Entries, m.plan.Outputs = m.plan.Entries[:o.index+1], nil
-	RefuseResume(m.plan, m.past, o.Cause, o.Findings)
+	m.plan.Failed, m.plan.cause = o.Findings, o.Cause
 }
 
 // RefuseResume makes the plan of a resume fail, and says how to go on.

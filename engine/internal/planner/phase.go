@@ -51,8 +51,8 @@ func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, s *engine.Sc
 	case d.Action == next.Close:
 		return errClosed
 	case d.Action == next.Begin && ph.When != nil:
-		if err := w.position().PhaseCondition(ph, s).Err(); err != nil {
-			return err
+		if d := w.position().PhaseCondition(ph, s); d.Action == next.Refuse {
+			return w.planRefusal(d)
 		}
 		v, ds := ph.When.Eval(s)
 		if err := w.stopOnErrors(ds); err != nil {
@@ -77,7 +77,9 @@ func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, s *engine.Sc
 		return nil
 	}
 	if d.Action == next.Begin || d.Action == next.BeginAgain {
-		w.assumeBeginning(ph, w.plan.Entries[first:])
+		if err := w.assumeBeginning(ph, w.plan.Entries[first:]); err != nil {
+			return err
+		}
 	}
 	if perhaps && !w.perhaps {
 		defer w.beginDoubt()()

@@ -187,6 +187,9 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		return nil, err
 	}
 	m.refuseAtObstacle()
+	if m.resumed != nil && !m.isAbort() && len(m.plan.Failed) > 0 {
+		RefuseResume(m.plan, m.past, m.plan.cause, m.plan.Failed)
+	}
 	m.planOutlines()
 	m.planProbes()
 	if err := m.planHooks(ctx); err != nil {

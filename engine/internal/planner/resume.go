@@ -175,9 +175,9 @@ func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, s
 }
 
 // assumeBeginning applies the line with which a phase begins. cleanup has the entries that finish its rescue first.
-func (w *planWalk) assumeBeginning(ph *engine.Phase, cleanup []Entry) {
+func (w *planWalk) assumeBeginning(ph *engine.Phase, cleanup []Entry) error {
 	if w.resumed == nil {
-		return
+		return nil
 	}
 	now := next.Present{Types: w.env.Types, Cluster: &w.world.Cluster}
 	for _, e := range cleanup {
@@ -189,7 +189,11 @@ func (w *planWalk) assumeBeginning(ph *engine.Phase, cleanup []Entry) {
 			now.Planned = append(now.Planned, r)
 		}
 	}
+	if d := w.position().MayBegin(ph, now); d.Action == next.Refuse {
+		return w.planRefusal(d)
+	}
 	w.assume(w.position().Begin(ph, now))
+	return nil
 }
 
 // unreachableSince returns the error for which the host, or with "" the cluster, is not

@@ -37,11 +37,10 @@ func (w *planWalk) planBeforePhase(ctx context.Context, ph *engine.Phase, s *eng
 	return nil
 }
 
-// planRefusal is an error only if the run journal alone decides. The run surveys the cluster again, and its refusal names
-// the changes that remain.
+// planRefusal ends the plan of a resume between two phases. It only warns if the run has to finish its hooks first.
 func (w *planWalk) planRefusal(d next.Decision) error {
-	if w.past.WayBack.State == history.WayBackDone {
-		return d.Err()
+	if w.past.WayBack.State == history.WayBackDone || len(w.past.Pairs.ListLeft()) == 0 {
+		return w.stopPlan(d.Err(), engine.Diagnostic{Severity: engine.Error, Code: outcome.CodeDrift, Summary: "Refused", Detail: evaluate.Sentence(d.Reason)})
 	}
 	w.addWarnings(engine.Diagnostics{{Summary: "The resume will be refused", Detail: evaluate.Sentence(d.Reason)}})
 	return errClosed
