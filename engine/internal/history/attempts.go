@@ -124,7 +124,7 @@ func (f *State) DescribeChanges(except []string) (notes []string) {
 		l, how := h.Done, ""
 		switch {
 		case l == nil && (h.Fail.Effect == EffectPartial || h.Fail.Effect == EffectThere) && h.intent.Task != "":
-			l, how = &DoneLine{Task: h.Fail.Task, Type: h.intent.Type, Host: h.Fail.Host, Place: h.intent.Place}, ": it failed after it had changed something"
+			l, how = &DoneLine{Task: h.Fail.Task, Type: h.intent.Type, Host: h.Fail.Host, Phase: h.intent.Phase, Place: h.intent.Place}, ": it failed after it had changed something"
 		case l == nil || !l.Changed:
 			continue
 		}
@@ -142,7 +142,7 @@ func describeCleanup(change DoneLine, later []Attempt) string {
 	hasRun := func(fits func(DoneLine) bool) bool {
 		return slices.ContainsFunc(later, func(a Attempt) bool {
 			isCleanup := a.Done != nil && a.Done.Changed && a.Done.Place != engine.InPhase
-			return isCleanup && (change.Members == nil || a.Done.Members != nil) && fits(*a.Done)
+			return isCleanup && a.Done.cleansUpAfter(change) && fits(*a.Done)
 		})
 	}
 	switch {
@@ -152,6 +152,13 @@ func describeCleanup(change DoneLine, later []Attempt) string {
 		return "; an always task may have undone it"
 	}
 	return ""
+}
+
+// cleansUpAfter reports whether l is of the phase of a change, or of a caller, and can concern that change.
+func (l DoneLine) cleansUpAfter(change DoneLine) bool {
+	own, other := evaluate.CallPath(l.Task), evaluate.CallPath(change.Task)
+	isOfPhase := (own == other && l.Phase == change.Phase) || (own != other && strings.HasPrefix(other, own))
+	return isOfPhase && (change.Members == nil || l.Members != nil)
 }
 
 // joinHosts gives the rounds of a task on several hosts one line, in the place of the first.

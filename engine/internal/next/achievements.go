@@ -80,7 +80,7 @@ func (a *attempt) findRepeated(s *step) string {
 		return s.round
 	case s.kind == command && !a.isInFinishedCall(s):
 		return s.Address
-	case s.kind == command || s.kind == reading || hasAchieved(memberChange, dataChange):
+	case s.kind == command || s.kind == reading || s.Host == "" || hasAchieved(memberChange, dataChange):
 		return ""
 	}
 	return s.round

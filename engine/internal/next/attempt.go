@@ -108,7 +108,7 @@ func (a *attempt) newStep(r history.PastRound) *step {
 		s.members, s.paths = evaluate.TextsOfKind(t, args, engine.MemberID), evaluate.TextsOfKind(t, args, engine.AbsPath)
 	}
 	switch {
-	case s.Effect != engine.Change && s.Effect != engine.Destroy:
+	case t.Role == engine.Calls, s.Effect != engine.Change && s.Effect != engine.Destroy:
 		s.kind = reading
 	case deed.Purpose == engine.AddsMember:
 		s.kind, s.members = memberChange, a.State.ListAddedAt(r.Turn)
