@@ -130,4 +130,7 @@ func RefuseResume(p *Plan, past *history.State, cause error, findings engine.Dia
 	}
 	advice := next.Advise(past, obstacle)
 	p.Failed, p.cause, p.Advice, p.GoOn = findings, cause, advice.Sentence, advice.Command
+	if earlier := past.ListEarlierChanges(); len(earlier) > 0 && past.WayBack.State != history.WayBackDone {
+		p.Advice = "The earlier changes of the run were not undone; the last was " + earlier[len(earlier)-1] + ". " + p.Advice
+	}
 }

@@ -56,7 +56,7 @@ func (ui *Console) showPlan(plan *runs.Plan, title string, outlook *planfile.Out
 		ui.PrintRefusal(plan.Failed, sources)
 	}
 	if plan.GoOn != "" {
-		ui.Remark(ui.Screen.Warn.Wrap("\n  Nothing was changed. "+plan.Advice+"\n\n    "+plan.GoOn+"\n"), render.RefusedResume(plan, time.Now()))
+		ui.Remark(ui.Screen.Warn.Wrap("\n  This resume has changed nothing. "+plan.Advice+"\n\n    "+plan.GoOn+"\n"), render.RefusedResume(plan, time.Now()))
 	}
 }
 
