@@ -163,10 +163,15 @@ func standInForLines(texts ...string) cty.Value {
 	return standIn
 }
 
-func (d drafter) draftTemplate(path, vars cty.Value) cty.Value {
+// canFillTemplate reports whether the path of a template and the names of its variables are known.
+func canFillTemplate(path, vars cty.Value) bool {
 	hasPath := path.IsKnown() && !path.IsNull() && path.Type() == cty.String
 	hasNames := vars.IsKnown() && !vars.IsNull() && (vars.Type().IsObjectType() || vars.Type().IsMapType())
-	if !hasPath || !hasNames {
+	return hasPath && hasNames
+}
+
+func (d drafter) draftTemplate(path, vars cty.Value) cty.Value {
+	if !canFillTemplate(path, vars) {
 		return standIn
 	}
 	template, err := d.load(path.AsString())

@@ -2,6 +2,7 @@ package eval
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,31 @@ func TestDraft(t *testing.T) {
 			got = strings.ReplaceAll(v.AsString(), engine.UnknownText, "?")
 		}
 		if got != want {
+			t.Errorf("%s: got %q, want %q", source, got, want)
+		}
+	}
+}
+
+func TestSensitiveParts(t *testing.T) {
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "member"), "${id} ${name} --pin=${upper(pin)}\n%{ for p in [pin] }${title(p)}%{ endfor }")
+	templates := NewTemplates(nil)
+	ctx := &hcl.EvalContext{Functions: Table(templates, dir), Variables: map[string]cty.Value{
+		"id": cty.UnknownVal(cty.String), "secret": cty.StringVal("pin").Mark(Sensitive),
+	}}
+	load := func(path string) (*Template, error) { return templates.Load(dir, path) }
+	local := func(name string) []string { return []string{"of " + name} }
+	for source, want := range map[string][]string{
+		`templatefile("member", { id = id, name = "a", pin = secret })`: {"PIN", "Pin"},
+		`"${id} ${upper("a")} ${upper(secret)}"`:                        {"PIN"},
+		`local.text`:                                                    {"of text"},
+	} {
+		x, found := hclsyntax.ParseExpression([]byte(source), "test", hcl.InitialPos)
+		if found.HasErrors() {
+			t.Fatal(found)
+		}
+		got := slices.Compact(slices.Sorted(slices.Values(ListSensitiveParts(x, ctx, load, local))))
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", source, got, want)
 		}
 	}
