@@ -17,6 +17,7 @@ type Step struct {
 	Results    cty.Value       // in a run, once the task is done; else cty.NilVal
 	State      json.RawMessage // in a run: what the task observed before its change; nil if it had nothing to change
 	Idle       bool            // in a plan: the state is as wanted already
+	Perhaps    bool            // in a plan: it is not known yet whether the task runs
 	Interrupts string          // in a plan: the host of a serving member that the change takes out of service
 }
 

@@ -55,6 +55,7 @@ func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	x.scrub.AddPlan(rest) // a failed probe may quote its files
 	for i := range rest.Entries {
 		if rest.Entries[i].Address == x.address {
 			return &rest.Entries[i], nil

@@ -141,6 +141,8 @@ type Host struct {
 
 	// RunsCommand says that the plan runs a command there, which may change anything.
 	RunsCommand bool
+	// WrittenWhole has the files that the plan writes whole after its last command there.
+	WrittenWhole []string
 }
 
 // Label is how texts name the member: by its name, or else by the name that it was
@@ -238,6 +240,7 @@ func (w *World) Host(name string) *Host {
 
 func (h *Host) clone() *Host {
 	c := &Host{Units: map[string]string{}, Masked: maps.Clone(h.Masked), Files: h.Files.clone(), Program: h.Program, Reloaded: h.Reloaded, Enabled: h.Enabled, RunsCommand: h.RunsCommand}
+	c.WrittenWhole = slices.Clone(h.WrittenWhole)
 	maps.Copy(c.Units, h.Units)
 	return c
 }

@@ -55,6 +55,9 @@ func findConflict(get valueOf, changed []string) (why string, flags []string) {
 // locateConflict is findConflict for the settings that a host has: with their places, and without advice.
 func locateConflict(start etcdunit.Start, changed []string) string {
 	why, flags := findConflict(start.Value, changed)
+	if why != "" && !start.Determines(flags...) { // the rule has taken an unknown value for the default
+		return locateConflict(start, slices.DeleteFunc(slices.Clone(changed), func(flag string) bool { return slices.Contains(flags, flag) }))
+	}
 	why, _, _ = strings.Cut(why, ". ")
 	var places []string
 	for _, flag := range flags {

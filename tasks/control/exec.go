@@ -355,7 +355,7 @@ func verifyExec(ctx context.Context, l engine.Look, a execArgs, _ execResults) e
 }
 
 func advanceExec(host, _ string, a execArgs, _ execResults, w *world.World) {
-	w.Host(host).RunsCommand = true
+	w.Host(host).RunsCommand, w.Host(host).WrittenWhole = true, nil
 	if a.Creates != nil {
 		w.Host(host).MarkPresent(*a.Creates)
 	}

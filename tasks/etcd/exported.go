@@ -88,6 +88,12 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 	return trust.FindTLSProblems(ctx, l, start, c)
 }
 
+// FindOpenAccess is the part of FindTLSProblems that reads no file of the host: the new member must not admit clients
+// without a certificate if the members refuse them.
+func FindOpenAccess(ctx context.Context, l engine.Look, start etcdunit.Start, c *world.Cluster) (problems []string, err error) {
+	return trust.FindOpenAccess(ctx, l, start, c)
+}
+
 // ListMembers returns the cluster of the first endpoint that answers, without the health of its members.
 func ListMembers(ctx context.Context, l engine.Look, endpoints []string) (world.Cluster, error) {
 	return access.ListMembers(ctx, l, endpoints)

@@ -46,6 +46,7 @@ type Start struct {
 	chain     script.Chain
 	sources   []source.File // texts that may have settings; the last takes precedence
 	settings  map[string]Setting
+	whyMore   string            // why etcd may get more settings than these: see Partial
 	unlocated map[string]string // by flag, why a directory of a container cannot be found on the host
 	whyUnread string            // why the settings cannot be determined; "" if they can
 

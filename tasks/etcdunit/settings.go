@@ -168,12 +168,39 @@ func (s Start) Setting(flag string) (set Setting, why string) {
 		return Setting{Flag: flag}, fmt.Sprintf("%s depends on the output of a command, in %s", set.Name, set.At)
 	case !ok && s.unlocated[flag] != "":
 		return Setting{Flag: flag}, s.unlocated[flag]
+	case !ok && s.whyMore != "":
+		return Setting{Flag: flag}, s.whyMore
 	case !ok && s.process != nil && s.process.Env == nil && s.settings["config-file"].Value == "":
 		return Setting{Flag: flag}, "the SSH user is not allowed to read the environment of " + s.process.String()
 	case !ok && cmdline.HasUnknownArgs(s.Args):
 		return Setting{Flag: flag}, "the arguments of etcd depend on the output of a command, in " + s.chain.LastScript()
 	}
 	return set, ""
+}
+
+// Partial returns the start as far as a plan knows it. Setting cannot determine the unknown flags. With mayHaveMore, it
+// also cannot determine a flag that is not set.
+func (s Start) Partial(unknown []string, mayHaveMore bool) Start {
+	const why = "the setting is known only during the run"
+	unlocated := map[string]string{}
+	maps.Copy(unlocated, s.unlocated)
+	s.settings, s.unlocated = maps.Clone(s.settings), unlocated
+	for _, flag := range unknown {
+		delete(s.settings, flag)
+		s.unlocated[flag] = why
+	}
+	if mayHaveMore {
+		s.whyMore = why
+	}
+	return s
+}
+
+// Determines reports whether Setting can determine all of these flags.
+func (s Start) Determines(flags ...string) bool {
+	return !slices.ContainsFunc(flags, func(flag string) bool {
+		_, why := s.Setting(flag)
+		return why != ""
+	})
 }
 
 // Value returns that of Setting; "" if the flag is not set, or if that cannot be determined.

@@ -25,6 +25,7 @@ import (
 // drafter is an engine.Expr that has drafts.
 type drafter interface {
 	Draft(*engine.Scope) cty.Value
+	ListSensitiveParts(*engine.Scope) []string
 }
 
 // unknownLine matches a draft in which even the structure of a line is not known.
@@ -68,6 +69,22 @@ func draftArguments(t *engine.Task, e *Entry, s *engine.Scope) cty.Value {
 	return cty.ObjectVal(attrs)
 }
 
+// listSensitiveParts returns the sensitive values from which the text of a task's file is put together. The error of a
+// check, or of etcd, quotes such a value without the rest of its line.
+func listSensitiveParts(t *engine.Task, e *Entry, s *engine.Scope) (parts []string) {
+	attrs := evaluate.Attributes(e.Args)
+	for _, name := range listDraftable(t, e) {
+		v, isGiven := attrs[name]
+		if !isGiven || (v.IsKnown() && !v.IsMarked()) {
+			continue
+		}
+		if x, hasDraft := cmp.Or(t.Chosen, t).Args.Expr(name).(drafter); hasDraft {
+			parts = append(parts, x.ListSensitiveParts(evaluate.Choosing(s))...)
+		}
+	}
+	return parts
+}
+
 // draftedContent returns the draft of an entry that writes a whole file.
 func (e *Entry) draftedContent() string {
 	plain, _ := e.drafted.GetAttr("content").Unmark()
@@ -77,7 +94,7 @@ func (e *Entry) draftedContent() string {
 // planDraft shows and checks the draft of a task, if it has one.
 func (w *planWalk) planDraft(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) error {
 	if e.drafted = draftArguments(t, e, s); e.drafted == cty.NilVal {
-		return nil
+		return w.guardPath(ctx, t, e, s)
 	}
 	for _, v := range evaluate.Attributes(e.drafted) {
 		if text, _ := v.Unmark(); v.IsMarked() && !text.IsNull() && text.Type() == cty.String {
@@ -92,27 +109,49 @@ func (w *planWalk) planDraft(ctx context.Context, t *engine.Task, e *Entry, s *e
 	default:
 		w.showDraftedEdit(ctx, t, e, s)
 	}
-	planned := w.world.Hosts[e.Host]
-	mayBeCured := planned != nil && planned.RunsCommand
-	if !writesWholeFile || mayBeCured || unknownLine.MatchString(e.draftedContent()) {
+	switch {
+	case !writesWholeFile:
 		return nil
+	case unknownLine.MatchString(e.draftedContent()):
+		return w.guardPath(ctx, t, e, s)
 	}
 	if err := w.stopOnErrors(evaluate.ArgumentFinding(t, t.Type.Check(e.drafted), e.Address)); err != nil {
 		w.plan.rejected = append(w.plan.rejected, *e)
 		return err
 	}
-	state := w.observeDraft(ctx, t, e, s)
+	return w.guardDraft(ctx, t, e, s, e.drafted)
+}
+
+// guardPath makes the checks of a file that need no content, such as that of its directory, if the content cannot be
+// checked. The checks of a drop-in all need its content.
+func (w *planWalk) guardPath(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) error {
+	lacksOnlyContent := slices.Equal(evaluate.ListUnknown(e.Args), []string{"content"})
+	if !lacksOnlyContent || !slices.Contains(listDraftable(t, e), "content") || t.Type.Purpose == engine.WritesDropin {
+		return nil
+	}
+	attrs := evaluate.Attributes(e.Args)
+	attrs["content"] = cty.StringVal(engine.UnknownText)
+	return w.guardDraft(ctx, t, e, s, cty.ObjectVal(attrs))
+}
+
+// guardDraft asks the type's Guard, unless an earlier command may prepare the host. The start of a new member then
+// still checks the settings.
+func (w *planWalk) guardDraft(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, drafted cty.Value) error {
+	if planned := w.world.Hosts[e.Host]; planned != nil && planned.RunsCommand {
+		return nil
+	}
+	state := w.observeDraft(ctx, t, e, s, drafted)
 	if !state.Known() {
 		return nil
 	}
-	args, _ := e.drafted.UnmarkDeep()
+	args, _ := drafted.UnmarkDeep()
 	return w.planGuard(ctx, t, e, args, state)
 }
 
 // observeDraft returns a state that is not Known after any error. The run observes again, with the real arguments.
-func (w *planWalk) observeDraft(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) engine.State {
+func (w *planWalk) observeDraft(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value) engine.State {
 	drafted := *e
-	drafted.Args = e.drafted
+	drafted.Args = args
 	read, ds := w.prepareObservation(t, &drafted, s)
 	if ds.HasErrors() {
 		return engine.State{}
@@ -123,10 +162,18 @@ func (w *planWalk) observeDraft(ctx context.Context, t *engine.Task, e *Entry, s
 
 // showDraftedEdit gives the entry the diffs that its type plans for the draft.
 func (w *planWalk) showDraftedEdit(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) {
-	if state := w.observeDraft(ctx, t, e, s); state.Known() {
+	if state := w.observeDraft(ctx, t, e, s, e.drafted); state.Known() {
 		p := engine.Planning{World: w.world, Host: e.Host, Cluster: w.program.Cluster.On(e.Host), RunID: w.env.Identity.ID, Address: e.Address}
 		planned, _ := t.Type.Plan(p, e.drafted, state)
 		e.Diffs = lists.Map(planned.Diffs, func(d engine.Diff) engine.Diff { return w.wordDraft(e, d) })
+		for _, d := range planned.Diffs {
+			if unknownLine.MatchString(d.After) {
+				w.addWarnings(engine.Diagnostics{{
+					Severity: engine.Warning, Summary: "Some settings of etcd on " + e.Host + " are not checked",
+					Detail: "Some lines of " + d.Path + " depend on a value that the plan does not know, so they may be neither checked nor probed.",
+				}})
+			}
+		}
 		e.templates = judgeTemplates(t, planned.Unused)
 	}
 }
@@ -155,8 +202,8 @@ func (w *planWalk) showDraftedFile(ctx context.Context, t *engine.Task, e *Entry
 
 // wordDraft returns the diff to a draft as people read it.
 func (w *planWalk) wordDraft(e *Entry, d engine.Diff) engine.Diff {
-	if !w.waitsOnlyForAddition(e) {
-		d.Before = hideReplacedValues(d.Before, d.After)
+	if strings.Contains(d.After, engine.UnknownText) && !w.waitsOnlyForAddition(e) {
+		d.Before = hideRemovedLines(d.Before, d.After)
 	}
 	d.After = strings.ReplaceAll(d.After, engine.UnknownText, "(known during the run)")
 	return d
@@ -168,25 +215,28 @@ func (w *planWalk) waitsOnlyForAddition(e *Entry) bool {
 	return e.Depth == 0 && !slices.ContainsFunc(e.Waits, isFromOtherTask) // a variable of a called playbook may be from any task
 }
 
-// hideReplacedValues returns the old text of a file without the values in whose place a draft has a stand-in. The new
-// value may turn out to be a secret, and then the old value probably is one too.
-func hideReplacedValues(before, draft string) string {
+// hideRemovedLines returns the old text of a file without the lines that a draft does not have. An unknown value may turn
+// out to be a secret, and then any of these lines may have the old secret.
+func hideRemovedLines(before, draft string) string {
 	oldLines, newLines := strings.Split(before, "\n"), strings.Split(draft, "\n")
-	for _, line := range newLines {
-		start, _, hasStandIn := strings.Cut(line, engine.UnknownText)
-		for i, old := range oldLines {
-			if hasStandIn && len(old) > len(start) && strings.HasPrefix(old, start) && !slices.Contains(newLines, old) {
-				oldLines[i] = start + "(old value)"
-			}
+	for i, old := range oldLines {
+		if old != "" && !slices.Contains(newLines, old) {
+			oldLines[i] = "(old line)"
 		}
 	}
 	return strings.Join(oldLines, "\n")
 }
 
-// advanceDraft adds the draft to the model, in which the task has just written its file.
-func (e *Entry) advanceDraft(model *world.World) {
-	if e.drafted != cty.NilVal && e.Deed().File != "" {
-		model.Host(e.Host).WriteDraft(e.Deed().File, []byte(e.draftedContent()))
+// advanceWholeFile adds to the model that the task has just written its file whole, and the draft if it has one.
+func (e *Entry) advanceWholeFile(model *world.World) {
+	file := e.Deed().File
+	if file == "" {
+		return
+	}
+	host := model.Host(e.Host)
+	host.WrittenWhole = append(host.WrittenWhole, file)
+	if e.drafted != cty.NilVal {
+		host.WriteDraft(file, []byte(e.draftedContent()))
 	}
 }
 

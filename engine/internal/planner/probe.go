@@ -40,11 +40,21 @@ func (m *planner) planProbes() {
 		switch {
 		case e.probe.Host == "" || e.Recorded:
 		case e.probe.WhyNot == "":
-			e.Details = append(e.Details, engine.Detail{Name: "first", Value: "a start probe proves that etcd can start on " + e.probe.Host})
-		default:
+			e.Details = append(e.Details, engine.Detail{Name: "first", Value: describeProbe(e.probe)})
+		case len(m.plan.Failed) == 0: // else the plan lacks the later tasks
 			m.addWarnings(engine.Diagnostics{WarnOfNoProbe(e.probe)})
 		}
 	}
+}
+
+func describeProbe(p engine.StartProbe) string {
+	text := "a start probe proves that etcd can start on " + p.Host
+	for _, edit := range p.Edits {
+		if edit.Perhaps && !edit.Idle && edit.Deed.File != "" {
+			return text + ", if the run knows by then whether it writes " + edit.Deed.File
+		}
+	}
+	return text
 }
 
 // WarnOfNoProbe returns the warning for a probe that cannot be made.
@@ -58,7 +68,7 @@ func WarnOfNoProbe(p engine.StartProbe) engine.Diagnostic {
 func newStep(e *Entry) engine.Step {
 	step := engine.Step{
 		Type: e.Type, Host: e.Host, Purpose: e.Definition.Purpose, Deed: e.Deed(),
-		Interrupts: e.Verdict.Interrupts, Idle: !e.Needed && !e.Recorded && !e.Open,
+		Interrupts: e.Verdict.Interrupts, Idle: !e.Needed && !e.Recorded && !e.Open, Perhaps: e.Perhaps,
 	}
 	if e.Args == cty.NilVal {
 		return step

@@ -28,6 +28,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			w.planDoubtfulLoss(ctx, t, *e, s, args)
 		}
 	}()
+	e.Secrets = listSensitiveParts(t, e, s)
 	before, certain := w.budget()
 	state, err := w.observe(ctx, t, e, s, args, hostKnown)
 	if err != nil {
@@ -42,7 +43,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		results = evaluate.PlannedResults(t)
 	}
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, MaskDetails(planned.Details)
-	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
+	e.Bytes, e.Secrets, e.Lists = w.dataSize(), append(e.Secrets, planned.Secrets...), planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
 	e.Usual = planned.Usual
 	e.noteOtherWords(t, planned)
@@ -108,7 +109,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 				model.Host(e.Host).MarkRewritten(rewrites)
 			}
 			t.Type.Advance(e.Host, e.Address, args, results, model)
-			e.advanceDraft(model)
+			e.advanceWholeFile(model)
 			for _, d := range planned.Diffs {
 				model.Host(e.Host).Write(d.Path, []byte(d.After))
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
-// certificatesFit says, by host, whether etcd_certificates has found no problem.
-const certificatesFit engine.Decision[bool] = "certificates_fit"
+// certificatesFit says, by host, whether etcd_certificates has found no problem. The files may change before a resume.
+const certificatesFit engine.Transient[bool] = "certificates_fit"
 
 func observeCertificates(ctx context.Context, l engine.Look, a CertificatesArgs) (certificateFindings, error) {
 	found, err := checkCertificates(ctx, l, a)
@@ -26,13 +26,8 @@ func observeCertificates(ctx context.Context, l engine.Look, a CertificatesArgs)
 // FindTLSProblems says why a new member with this start, on the task's host, does not fit the TLS of the members
 // in c. A playbook that has checked the host with etcd_certificates has decided that by its own limits.
 func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c *world.Cluster) (problems []string, err error) {
-	isOpen, err := isMoreOpen(ctx, l, start, c)
-	if err != nil {
-		return nil, err
-	}
-	if isOpen {
-		return []string{"it would admit clients without a certificate, which the members refuse; write their ca_file into server_tls in the inventory, " +
-			"and if your own template writes its settings, add trusted-ca-file there"}, nil
+	if problems, err = FindOpenAccess(ctx, l, start, c); err != nil || len(problems) > 0 {
+		return problems, err
 	}
 	if fit, _ := certificatesFit.Get(l, l.Host.Name()); fit {
 		return nil, nil
@@ -45,10 +40,13 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 		}
 	}
 	isSecure := func(urls []string) bool { return len(urls) > 0 && len(pki.SecureURLs(urls)) == len(urls) }
-	lacksPeerTLS := isSecure(a.Peers) && !isSecure(a.Member.PeerURLs)
-	lacksClientTLS := isSecure(clients) && !isSecure(a.Member.ClientURLs)
+	lacksPeerTLS := start.Determines("initial-advertise-peer-urls") && isSecure(a.Peers) && !isSecure(a.Member.PeerURLs)
+	lacksClientTLS := start.Determines("advertise-client-urls") && isSecure(clients) && !isSecure(a.Member.ClientURLs)
 	if lacksPeerTLS || lacksClientTLS {
 		return []string{"it would use http where the members use only https; use https in the URLs of its host in the inventory"}, nil
+	}
+	if !start.Determines("cert-file", "key-file", "trusted-ca-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file") {
+		return nil, nil
 	}
 	if l.Host, err = l.AtNow(ctx, l.Host.Name()); err != nil {
 		return nil, err
@@ -57,10 +55,23 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 	return found.Problems, err
 }
 
+// FindOpenAccess is the part of FindTLSProblems that reads no file of the host.
+func FindOpenAccess(ctx context.Context, l engine.Look, start etcdunit.Start, c *world.Cluster) (problems []string, err error) {
+	if isOpen, err := isMoreOpen(ctx, l, start, c); err != nil || !isOpen {
+		return nil, err
+	}
+	return []string{"it would admit clients without a certificate, which the members refuse; write their ca_file into server_tls in the inventory, " +
+		"and if your own template writes its settings, add trusted-ca-file there"}, nil
+}
+
 // isMoreOpen reports whether the start asks clients for no certificate, while each member that answers asks for one.
 func isMoreOpen(ctx context.Context, l engine.Look, start etcdunit.Start, c *world.Cluster) (bool, error) {
 	own := plans.ValueOr(readMember(start).ServerTLS, access.ViaTLS{})
-	if own.CertFile == nil || own.CAFile != nil || own.ClientCertAuth {
+	if !start.Determines("trusted-ca-file", "client-cert-auth") {
+		return false, nil
+	}
+	hasCertificate := own.CertFile != nil || !start.Determines("cert-file")
+	if !hasCertificate || own.CAFile != nil || own.ClientCertAuth {
 		return false, nil
 	}
 	urls := lists.FlatMap(access.ListLiveVoters(*c), func(m world.Member) []string { return m.ClientURLs })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -42,16 +43,46 @@ func isUnknownSetting(flag, value string) bool {
 	return etcdflags.IsKnown(flag) && plans.HasUnknownText(value)
 }
 
-// hasUnknownSettings reports whether the stand-ins of a draft bear on etcd, unlike one in a comment.
-func hasUnknownSettings(ctx context.Context, c *etcdunit.Configuration) bool {
+// listUnknownParts names the parts of a configuration that may have any settings, because a draft lacks more than a value.
+func listUnknownParts(ctx context.Context, c *etcdunit.Configuration) (parts []string) {
 	files, _ := c.Files(ctx) // they have just been read
-	hasUnknownLines := slices.ContainsFunc(files, func(f etcdunit.File) bool {
-		_, hasUnknown := withoutUnknownLines(f.After)
-		return hasUnknown
-	})
-	hasUnknownValue := slices.ContainsFunc(c.Flags(), func(flag string) bool {
-		value, _ := c.Value(flag)
-		return isUnknownSetting(flag, value)
-	})
-	return hasUnknownLines || hasUnknownValue || slices.ContainsFunc(slices.Concat(c.Start().Argv, c.Start().Args), plans.HasUnknownText)
+	for _, f := range files {
+		if _, hasUnknown := withoutUnknownLines(f.After); hasUnknown {
+			parts = append(parts, "some lines of "+f.Path)
+		}
+	}
+	hasUnknownName := func(word string) bool {
+		name, _, _ := strings.Cut(word, "=")
+		return plans.HasUnknownText(name)
+	}
+	if len(parts) == 0 && slices.ContainsFunc(slices.Concat(c.Start().Argv, c.Start().Args, c.Flags()), hasUnknownName) {
+		return []string{"some flags of etcd"}
+	}
+	return parts
+}
+
+var (
+	commentLine    = lazyregexp.New(`^[ \t]*[#;]`)
+	assignmentLine = lazyregexp.New(`^(\w+)=([^"'\\\n]*|"[^"\\\n]*"|'[^'\n]*')\n?$`)
+)
+
+// withoutIdleStandIns returns the text of a file without the stand-ins that bear on nothing: those in comments, and in
+// variables that none of the files uses.
+func withoutIdleStandIns(file etcdunit.File, all []etcdunit.File) string {
+	isUnusedVariable := func(line string) bool {
+		found := assignmentLine.FindStringSubmatch(line)
+		return file.Kind == etcdunit.EnvironmentFile && found != nil && !slices.ContainsFunc(all, func(f etcdunit.File) bool {
+			return strings.Contains(f.After, "$"+found[1]) || strings.Contains(f.After, "${"+found[1])
+		})
+	}
+	var b strings.Builder
+	for line := range strings.Lines(file.After) {
+		switch {
+		case commentLine.MatchString(line):
+			b.WriteString(strings.ReplaceAll(line, engine.UnknownText, "?"))
+		case !plans.HasUnknownText(line) || !isUnusedVariable(line):
+			b.WriteString(line)
+		}
+	}
+	return b.String()
 }

@@ -39,7 +39,9 @@ func precheckStart(ctx context.Context, l engine.Look, a unitArgs, w *world.Worl
 	switch {
 	case !joins && !w.Cluster.Replaced:
 		return nil
-	case planned != nil && (planned.RunsCommand || planned.Program != ""): // that may be the cure
+	case planned != nil && planned.Program != "": // the installation may be the cure
+		return nil
+	case planned != nil && planned.RunsCommand && len(planned.WrittenWhole) == 0: // the command may be the cure
 		return nil
 	case planned != nil && strings.HasPrefix(planned.Units[a.Unit], "start"): // an earlier task has started it
 		return nil
@@ -74,50 +76,103 @@ type firstStart struct {
 	engine.Look
 	planned *world.Host // may be nil
 	cluster *world.Cluster
-	start   etcdunit.Start
+	start   etcdunit.Start // without the settings that only the run knows
+
+	knowsDirectories bool // those of the data and the WAL
 }
 
+// findProblems makes each check whose own input is known.
 func (f *firstStart) findProblems(ctx context.Context, joins bool) ([]string, error) {
 	c, err := etcdunit.ReadConfiguration(ctx, f.Host, f.Cluster.Unit, "")
-	if err != nil || c.Unclear() != "" || !c.Starts() {
-		return nil, err // the task that writes the settings reports the others
+	if err != nil {
+		return nil, err
+	}
+	unknownParts := listUnknownParts(ctx, c)
+	for _, part := range unknownParts {
+		f.Warn("Some settings of etcd on "+f.Host.Name()+" are not checked", engine.Capitalize(part)+" depend on a value that the plan does not know. "+
+			"If a task after the removal yields that value, they are neither checked nor probed. Compute the value in a task before the removal.")
+	}
+	if c.Unclear() != "" || !c.Starts() {
+		return nil, nil // the task that writes the settings reports the others
 	}
 	if f.start = c.Start(); f.isWritten(f.start.Program()) {
 		return nil, nil
 	}
 	f.warnOfMisspellings()
-	if hasUnknownSettings(ctx, c) {
-		return f.findRejectedFlags(ctx)
-	}
-	found, err := configure.FindStartProblems(ctx, present{f.Host, new(bool)}, f.start)
-	problems := found.Program
-	if found.Version != "" { // else a wrapper may have flags of its own
-		problems = append(problems, found.Settings...)
-	}
+	f.forgetUnknownSettings(len(unknownParts) > 0)
+	version, problems, err := f.findRefusals(ctx)
 	if by, _ := f.start.ForcesNewCluster(); by != "" {
 		problems = append(problems, "it would force a new cluster (Q11: "+by+")")
 	}
 	if err != nil || len(problems) > 0 || !joins {
 		return problems, err
 	}
-	versions := lists.Map(f.cluster.Members, func(m world.Member) string { return m.Version })
-	if why := releases.WhyNotJoin(found.Version, versions); why != "" {
-		problems = append(problems, "it has "+why)
+	if !f.followsCommand() {
+		versions := lists.Map(f.cluster.Members, func(m world.Member) string { return m.Version })
+		if why := releases.WhyNotJoin(version, versions); why != "" {
+			problems = append(problems, "it has "+why)
+		}
+		problems = append(problems, f.findOldData(ctx)...)
 	}
-	if problems = slices.Concat(problems, f.findOldData(ctx), f.findWrongMembers()); len(problems) > 0 || f.writesCertificates() {
+	switch problems = append(problems, f.findWrongMembers()...); {
+	case len(problems) > 0:
 		return problems, nil
+	case f.followsCommand(), f.writesCertificates():
+		return etcd.FindOpenAccess(ctx, f.Look, f.start, f.cluster)
 	}
 	return etcd.FindTLSProblems(ctx, f.Look, f.start, f.cluster)
 }
 
-// findRejectedFlags is all that can be checked of settings whose values are not known yet.
-func (f *firstStart) findRejectedFlags(ctx context.Context) ([]string, error) {
-	host := present{f.Host, new(bool)}
-	if version, _, _ := f.start.Version(ctx, host, nil); version == "" { // a wrapper may have flags of its own
-		return nil, nil
+// followsCommand reports whether an earlier command may have changed the host: its binary, its data, and each file but
+// those that are written whole afterwards.
+func (f *firstStart) followsCommand() bool { return f.planned != nil && f.planned.RunsCommand }
+
+// forgetUnknownSettings takes from the start what a draft lacks, and what a command may have changed.
+func (f *firstStart) forgetUnknownSettings(hasUnknownParts bool) {
+	mayBeCured := func(flag string) bool {
+		set, _ := f.start.Setting(flag)
+		return f.followsCommand() && !slices.Contains(f.planned.WrittenWhole, fileOf(set))
 	}
-	problems, err := flags.FindRejected(ctx, host, f.start)
-	return slices.DeleteFunc(problems, plans.HasUnknownText), err
+	unknown := lists.Filter(f.start.Flags(), func(flag string) bool {
+		return isUnknownSetting(flag, f.start.Value(flag)) || mayBeCured(flag)
+	})
+	f.knowsDirectories = !slices.Contains(unknown, "data-dir") && !slices.Contains(unknown, "wal-dir")
+	f.start = f.start.Partial(unknown, hasUnknownParts || mayBeCured("initial-cluster")) // its file is meant to have all settings
+}
+
+// findRefusals returns the version of etcd, and why that would not start with any data.
+func (f *firstStart) findRefusals(ctx context.Context) (version string, problems []string, err error) {
+	host := present{f.Host, new(bool)}
+	if f.followsCommand() {
+		version, _, _ = f.start.Version(ctx, host, nil) // the command may install the binary
+		return version, f.findInventedFlags(version), nil
+	}
+	found, err := configure.FindStartProblems(ctx, host, f.start)
+	problems = found.Program
+	if found.Version != "" { // else a wrapper may have flags of its own
+		problems = append(problems, found.Settings...)
+	}
+	return found.Version, slices.DeleteFunc(problems, plans.HasUnknownText), err
+}
+
+// findInventedFlags names the flags that no version of etcd has, so that no other binary is a cure.
+func (f *firstStart) findInventedFlags(version string) (problems []string) {
+	if version == "" { // a wrapper may have flags of its own
+		return nil
+	}
+	for _, flag := range f.start.Flags() {
+		set, _ := f.start.Setting(flag)
+		isInvented := strings.HasPrefix(set.Name, "-") && !etcdflags.IsKnown(flag) && !plans.HasUnknownText(flag)
+		if why := flags.Unsupported(version, flag); isInvented && why != "" {
+			problems = append(problems, why)
+		}
+	}
+	return problems
+}
+
+func fileOf(set etcdunit.Setting) string {
+	file, _, _ := strings.Cut(set.At, ":")
+	return file
 }
 
 // warnOfMisspellings names the variables and keys of a configuration file that the plan writes, and that nearly are a
@@ -128,9 +183,8 @@ func (f *firstStart) warnOfMisspellings() {
 			continue
 		}
 		set, _ := f.start.Setting(flag)
-		file, _, _ := strings.Cut(set.At, ":")
 		meant := etcdflags.Closest(flag)
-		if meant == "" || strings.HasPrefix(set.Name, "-") || !f.isWritten(file) {
+		if meant == "" || strings.HasPrefix(set.Name, "-") || !f.isWritten(fileOf(set)) {
 			continue
 		}
 		if strings.HasPrefix(set.Name, "ETCD_") {
@@ -149,11 +203,17 @@ func (f *firstStart) findWrongMembers() []string {
 	if !changesFiles || !f.start.ShowsAll() || !f.cluster.Known || f.cluster.Uncertain {
 		return nil
 	}
-	members := f.start.Value("initial-cluster")
-	if members == "" {
+	members, state := f.start.Value("initial-cluster"), f.start.Effective("initial-cluster-state")
+	if !f.start.Determines("initial-cluster-state") {
+		state = "existing" // the run checks that
+	}
+	switch {
+	case !f.start.Determines("initial-cluster", "name"):
+		return nil
+	case members == "":
 		return []string{"its settings have no initial-cluster. " + joinAdvice}
 	}
-	for _, check := range f.cluster.MayJoin(f.start.Effective("name"), members, f.start.Effective("initial-cluster-state")).Checks {
+	for _, check := range f.cluster.MayJoin(f.start.Effective("name"), members, state).Checks {
 		if check.ID == "Q16" && !check.Holds {
 			return []string{check.Text + " (Q16). " + joinAdvice}
 		}
@@ -165,6 +225,9 @@ func (f *firstStart) findWrongMembers() []string {
 func (f *firstStart) findOldData(ctx context.Context) (problems []string) {
 	if conflict := f.start.DataDirConflict(f.Cluster); conflict != "" && !f.start.GuessesDataDir() {
 		return []string{conflict}
+	}
+	if !f.knowsDirectories {
+		return nil
 	}
 	dirs := inspect.FindDirs(f.start, f.Cluster.DataDir)
 	if files, _ := f.Host.ReadDir(ctx, dirs.WAL); len(files) > 0 { // an error shows no data

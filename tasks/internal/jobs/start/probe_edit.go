@@ -87,10 +87,14 @@ func (t *probe) stageConfigure(ctx context.Context, host *stagingHost, edit engi
 
 // stageFile writes the file of a task. A file that the task removes becomes empty, which etcd's settings cannot tell apart.
 func (t *probe) stageFile(ctx context.Context, host *stagingHost, edit engine.Step) error {
+	if edit.Perhaps && !edit.Idle {
+		return notProbed("it is known only after the removal whether a task writes " + edit.Deed.File)
+	}
 	file := probeFile{path: edit.Deed.File, text: engine.UnknownText}
 	if edit.Args.GetAttr("content").IsKnown() {
 		file.text = textOf(edit.Args, "content")
 	}
+	file.isDraft = plans.HasUnknownText(file.text)
 	if !isBlankDraft(file.text) {
 		file.text = t.leaveOutUnknownLines(file.path, file.text)
 	}
@@ -130,7 +134,7 @@ func textOf(args cty.Value, name string) string {
 }
 
 // adaptOwnFiles gives the staged files the initial cluster of a probe, wherever the site has put that setting. A
-// setting whose value is not known yet is left to etcd's default.
+// setting whose value is not known yet is left to etcd's default. No stand-in is left in the files.
 func (t *probe) adaptOwnFiles(ctx context.Context, host *stagingHost) error {
 	c, err := etcdunit.ReadConfiguration(ctx, host, t.Cluster.Unit, probeDropin)
 	if err != nil {
@@ -163,15 +167,43 @@ func (t *probe) adaptOwnFiles(ctx context.Context, host *stagingHost) error {
 		return err
 	}
 	for _, f := range files {
-		if !f.Exists || f.Before != f.After {
-			host.stage(probeFile{path: f.Path, text: f.After, attr: attrOf(f)})
+		text := withoutIdleStandIns(f, files)
+		if plans.HasUnknownText(text) {
+			return notProbed("a line of " + f.Path + " is known only after the removal")
 		}
+		if !f.Exists || f.Before != text {
+			host.stage(probeFile{path: f.Path, text: text, attr: attrOf(f)})
+		}
+	}
+	if err := t.leaveOutOtherDrafts(host, c, files); err != nil {
+		return err
 	}
 	for i, f := range host.files {
 		if f.isPrivate && isReadByEtcd(c, files, f.path) {
 			host.files[i].attr.Owner = cmp.Or(f.attr.Owner, t.Cluster.User)
 		}
 	}
+	return nil
+}
+
+// leaveOutOtherDrafts keeps the probe from writing a draft that is not among the files of the configuration. If the
+// start needs that file, its old content would prove nothing.
+func (t *probe) leaveOutOtherDrafts(host *stagingHost, c *etcdunit.Configuration, files []etcdunit.File) error {
+	var kept []probeFile
+	for _, staged := range host.files {
+		isDraft := staged.isDraft || plans.HasUnknownText(staged.text)
+		isConfiguration := slices.ContainsFunc(files, func(f etcdunit.File) bool { return f.Path == staged.path })
+		isMentioned := slices.ContainsFunc(files, func(f etcdunit.File) bool { return strings.Contains(f.After, staged.path) })
+		switch {
+		case !isDraft || isConfiguration:
+			kept = append(kept, staged)
+		case isMentioned || isReadByEtcd(c, files, staged.path):
+			return notProbed("the start needs " + staged.path + ", whose content is known only after the removal")
+		default:
+			t.leftOut = append(t.leftOut, staged.path)
+		}
+	}
+	host.files = kept
 	return nil
 }
 

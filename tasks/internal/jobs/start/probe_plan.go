@@ -85,13 +85,30 @@ func isAnticipated(c engine.Cluster, s engine.Step, changes []engine.Step) bool 
 	switch s.Purpose {
 	case engine.MovesData: // of old data, which etcd does not read in a probe
 		return true
-	case engine.SetsOwner: // a probe makes these directories itself
-		isAboveFile := slices.ContainsFunc(changes, func(other engine.Step) bool { return strings.HasPrefix(other.Deed.File, s.Deed.Path+"/") })
-		return s.Deed.Path == c.On(s.Host).DataDir || (s.Deed.Path != "" && isAboveFile)
+	case engine.SetsOwner:
+		return s.Deed.Path == c.On(s.Host).DataDir || isAnticipatedDirectory(s, changes)
 	case engine.RunsUnit:
 		return s.Deed.IsOnUnit(c.On(s.Host).Unit)
 	}
 	return s.Deed.IsEmpty
+}
+
+// isAnticipatedDirectory reports whether a step makes a directory for files that a probe leaves out, or makes it as
+// probe.sh does: for root, with mode 0755.
+func isAnticipatedDirectory(s engine.Step, changes []engine.Step) bool {
+	inside := lists.Filter(changes, func(other engine.Step) bool { return strings.HasPrefix(other.Deed.File, s.Deed.Path+"/") })
+	if s.Deed.Path == "" || len(inside) == 0 {
+		return false
+	}
+	isProbed := func(file engine.Step) bool {
+		return file.Args.GetAttr("content").IsKnown() && !isBlankDraft(textOf(file.Args, "content"))
+	}
+	isRoot := func(arg string) bool {
+		isUnknown := s.Args.Type().HasAttribute(arg) && !s.Args.GetAttr(arg).IsKnown()
+		return !isUnknown && slices.Contains([]string{"", "root", "0"}, textOf(s.Args, arg))
+	}
+	isLikeProbe := strings.TrimPrefix(textOf(s.Args, "mode"), "0") == "755" && isRoot("owner") && isRoot("group")
+	return isLikeProbe || !slices.ContainsFunc(inside, isProbed)
 }
 
 // hasSettings reports whether the file of a step is known to be one of the member's unit, without a look at the host.

@@ -17,6 +17,7 @@ type probeFile struct {
 	path, text string
 	attr       conn.Attr
 	isPrivate  bool // it is new, and has mode 0600 only because its content is sensitive
+	isDraft    bool // the task writes more than text, or something else
 }
 
 // stagingHost keeps written files in memory, and answers reads as if the host had them. It neither makes directories,
@@ -33,7 +34,7 @@ func (h *stagingHost) find(file string) int {
 
 func (h *stagingHost) stage(f probeFile) {
 	if i := h.find(f.path); i >= 0 {
-		h.files[i].text, h.files[i].attr = f.text, f.attr
+		h.files[i].text, h.files[i].attr, h.files[i].isDraft = f.text, f.attr, f.isDraft
 		return
 	}
 	h.files = append(h.files, f)

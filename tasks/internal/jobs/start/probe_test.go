@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func TestPlanOfProbes(t *testing.T) {
@@ -44,6 +45,9 @@ func TestPlanOfProbes(t *testing.T) {
 		{"etcd.service", "remove add configure template start", "0 b:"},
 		{"etcd.service", "remove add directory unknown-note template start", "0 b:"},
 		{"etcd.service", "remove add directory template start", "0 b:a task of the type sets an owner.*"},
+		{"etcd.service", "remove add open-directory note template start", "0 b:"},
+		{"etcd.service", "remove add owned-directory note template start", "0 b:a task of the type sets an owner.*"},
+		{"etcd.service", "remove add directory note template start", "0 b:a task of the type sets an owner.*"},
 		{"etcd.service", "remove add configure unknown-template start", "0 b:no part of /etc/default/etcd is known.*"},
 		{engine.StaticPod, "stop remove add configure start", "1 b:the kubelet.*"},
 	} {
@@ -59,6 +63,9 @@ func TestPlanOfProbes(t *testing.T) {
 			"unknown-template": write("/etc/default/etcd", cty.UnknownVal(cty.String)),
 			"unknown-note":     write("/etc/site/id", cty.UnknownVal(cty.String)),
 			"directory":        step(engine.SetsOwner, "b", "path", "/etc/site"),
+			"open-directory":   step(engine.SetsOwner, "b", "path", "/etc/site", "mode", "0755"),
+			"owned-directory":  step(engine.SetsOwner, "b", "path", "/etc/site", "mode", "0755", "owner", "etcd"),
+			"note":             write("/etc/site/note", cty.StringVal("note")),
 			"install":          step("", "b"),
 			"page":             step("", "localhost"),
 		}
@@ -74,6 +81,22 @@ func TestPlanOfProbes(t *testing.T) {
 		}
 		if !regexp.MustCompile("^" + c.want + "$").MatchString(got) {
 			t.Errorf("%s: got %q, want %q", c.playbook, got, c.want)
+		}
+	}
+}
+
+func TestIdleStandIns(t *testing.T) {
+	unit := etcdunit.File{Kind: etcdunit.Dropin, After: "ExecStartPre=/bin/rm -r /srv/${USED}"}
+	for text, want := range map[string]string{
+		"# member @\nA=1\n": "# member ?\nA=1\n",
+		"ID=@\nA=1\n":       "A=1\n",
+		"ID=\"a @\"\nA=1\n": "A=1\n",
+		"ID=\"@\nA=1\"\n":   "ID=\"@\nA=1\"\n",
+		"USED=@\n":          "USED=@\n",
+	} {
+		file := etcdunit.File{Kind: etcdunit.EnvironmentFile, After: strings.ReplaceAll(text, "@", engine.UnknownText)}
+		if got := strings.ReplaceAll(withoutIdleStandIns(file, []etcdunit.File{unit, file}), engine.UnknownText, "@"); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 }
