@@ -63,7 +63,7 @@ func TestDraft(t *testing.T) {
 
 func TestSensitiveParts(t *testing.T) {
 	dir := t.TempDir()
-	write(t, filepath.Join(dir, "member"), "${id} ${name} --pin=${upper(pin)}\n%{ for p in [pin] }${title(p)}%{ endfor }")
+	write(t, filepath.Join(dir, "member"), "${id} ${name} --pin=${upper(pin)}\n%{ for p in [pin] }${lower(p)}%{ endfor }")
 	templates := NewTemplates(nil)
 	ctx := &hcl.EvalContext{Functions: Table(templates, dir), Variables: map[string]cty.Value{
 		"id": cty.UnknownVal(cty.String), "secret": cty.StringVal("pin").Mark(Sensitive),
@@ -71,7 +71,7 @@ func TestSensitiveParts(t *testing.T) {
 	load := func(path string) (*Template, error) { return templates.Load(dir, path) }
 	local := func(name string) []string { return []string{"of " + name} }
 	for source, want := range map[string][]string{
-		`templatefile("member", { id = id, name = "a", pin = secret })`: {"PIN", "Pin"},
+		`templatefile("member", { id = id, name = "a", pin = secret })`: {"PIN", "pin"},
 		`"${id} ${upper("a")} ${upper(secret)}"`:                        {"PIN"},
 		`local.text`:                                                    {"of text"},
 	} {
