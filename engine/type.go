@@ -293,6 +293,8 @@ type Look struct {
 	// Warn shows the operator a warning that stays on the screen. It is nil outside a run, except in a Precheck,
 	// where it adds a warning to the plan and must not be called by several goroutines at once.
 	Warn func(summary, detail string)
+	// Postpone leaves a long check to the run. It is nil except in the Precheck and the Loses of a plan.
+	Postpone func(LongWork)
 	// Extend leaves the task at least d for work that grows with the database, and whose progress cannot be seen. It
 	// does not extend a timeout that an operator or a site has set. It may be nil outside a run.
 	Extend func(d time.Duration)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/tasks/certs"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/jobs/defrag"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/salvage"
@@ -16,5 +17,5 @@ import (
 
 // Verbs lists the operations that task types run on a host in a process of this program.
 func Verbs() []onhost.Verb {
-	return slices.Concat(snapshot.Verbs(), salvage.Verbs(), upgrade.Verbs(), clientcert.Verbs(), certs.Verbs(), defrag.Verbs())
+	return slices.Concat(etcd.Verbs(), snapshot.Verbs(), salvage.Verbs(), upgrade.Verbs(), clientcert.Verbs(), certs.Verbs(), defrag.Verbs())
 }

@@ -28,12 +28,14 @@ type lookAhead struct {
 	planned []string // the addresses of the changes before which the run has planned
 	// announced has the summaries of the announcements that the operator has seen.
 	announced []string
+	first     []engine.LongWork // that the last plan has left to the run, and that is not done
 }
 
 // follow notes the plan that the operator has seen.
 func (a *lookAhead) follow(plan *Plan, isResumed bool) {
 	doubtful, _ := plan.FirstObstacle()
 	a.isClear = (doubtful == nil || !isResumed) && !planner.RemovesUnknownMember(plan)
+	a.first = planner.ListFirstWork(plan)
 	for _, d := range planner.ListAnnouncements(plan) {
 		a.announced = append(a.announced, d.Summary)
 	}
@@ -48,7 +50,7 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	c.ahead.mu.Lock()
 	defer c.ahead.mu.Unlock()
 	if c.ahead.isClear || slices.Contains(c.ahead.planned, c.address) {
-		return nextStage, nil
+		return c.doFirstWork(ctx)
 	}
 	rest, err := c.planAhead(ctx)
 	if err != nil {
@@ -59,6 +61,27 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	}
 	c.ahead.follow(rest, true)
 	c.ahead.planned = append(c.ahead.planned, c.address)
+	return observeAgain, nil
+}
+
+// doFirstWork makes the long checks that the plan has left to the run. The caller holds ahead.mu.
+func (c *change) doFirstWork(ctx context.Context) (stageEnd, error) {
+	if len(c.ahead.first) == 0 {
+		return nextStage, nil
+	}
+	look := c.look
+	look.Host = nil
+	defer c.clock.Pause()() // this is not the task's own work, and the operator may have to decide
+	for _, work := range c.ahead.first {
+		loss, err := work.First(ctx, look)
+		if err == nil {
+			err = c.confirmLoss(ctx, loss)
+		}
+		if err != nil {
+			return nextStage, err
+		}
+	}
+	c.ahead.first = nil
 	return observeAgain, nil
 }
 

@@ -30,8 +30,9 @@ type Report struct {
 	// Options.Repetition gives them more time.
 	TimedOut []SlowReading
 
-	mayCompareKeys bool
-	maySalvage     bool
+	lacksComparison bool
+	mayCompareKeys  bool
+	maySalvage      bool
 }
 
 // SlowReading is a reading that has run out of time.
@@ -39,6 +40,9 @@ type SlowReading struct {
 	What     string // such as "the WAL and database of etcd-1"
 	Advances bool   // it was still making progress; only a repetition measures that
 }
+
+// LacksComparison reports whether the data of voters that serve was not compared.
+func (r Report) LacksComparison() bool { return r.lacksComparison }
 
 // HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of the members.
 func (r Report) HasUnfinishedTrial() bool {

@@ -97,7 +97,7 @@ func applyAdd(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArg
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
-	if err := checkSource(ctx, h, acc); err != nil {
+	if err := checkSource(ctx, h, acc, a); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
 	var added access.Listing

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,9 +25,14 @@ const (
 	comparisonDue comparisonState = "due"
 	// comparisonPostponed needs a pause, which a plan does not cause. Only the run's own comparison ends this state.
 	comparisonPostponed comparisonState = "postponed"
+	// comparisonDeferred is made while a learner copies, and before its promotion. No member that serves is given up before.
+	comparisonDeferred comparisonState = "deferred"
 	// comparisonSettled was made, was not needed, or was left out with a warning.
 	comparisonSettled comparisonState = "settled"
 )
+
+// copiedLeader is the ID of the leader from which a learner has begun to copy while the comparison was deferred.
+const copiedLeader engine.Decision[string] = "copied_leader"
 
 // precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
 // the copy would outvote the others. Lost writes are left to the guard, which knows them from each survey.
@@ -36,21 +42,24 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 	}
 	before, _ := sourceComparison.Get(l, "")
 	wasPostponed := before == comparisonPostponed
-	state, err := compareSourceInPlan(ctx, l, a.Reach, w.Cluster, wasPostponed)
+	state, err := compareSourceInPlan(ctx, l, a, w.Cluster, wasPostponed)
 	if !wasPostponed {
 		sourceComparison.Set(l, "", state)
 	}
 	return err
 }
 
-func compareSourceInPlan(ctx context.Context, l engine.Look, r Reach, model world.Cluster, wasPostponed bool) (comparisonState, error) {
+func compareSourceInPlan(ctx context.Context, l engine.Look, a AddArgs, model world.Cluster, wasPostponed bool) (comparisonState, error) {
 	staying := model
 	if staying.Members = access.ListLiveVoters(model); len(staying.Members) < 2 {
 		return comparisonSettled, nil
 	}
-	acc, err := access.New(l, r)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return comparisonDue, err
+	}
+	if work, isLong := findLongComparison(ctx, l, a.Reach, staying); isLong && !wasPostponed {
+		return postponeSource(ctx, acc, a, staying, work)
 	}
 	h, err := heavyOf(acc).Recall(ctx, staying)
 	if errors.Is(err, context.Canceled) {
@@ -69,9 +78,41 @@ func compareSourceInPlan(ctx context.Context, l engine.Look, r Reach, model worl
 	return comparisonSettled, nil
 }
 
-// checkSource makes the comparison before an addition, unless it is settled. The run leaves out a comparison that is
-// due only where a plan would, and in a rollback, for which no plan announces a pause.
-func checkSource(ctx context.Context, h engine.Hands, acc *access.Cluster) error {
+// findLongComparison describes the comparison of a cluster's voters if a plan has to leave it to its run.
+func findLongComparison(ctx context.Context, l engine.Look, r Reach, c world.Cluster) (work engine.LongWork, isLong bool) {
+	acc, err := access.New(l, r) // the task reports an error
+	if err != nil || l.Postpone == nil || !heavyOf(acc).IsLong(ctx, c) {
+		return work, false
+	}
+	return heavyOf(acc).DescribeWork(ctx, c), true
+}
+
+// postponeSource decides when the run compares the voters that stay. A learner can be removed again, but a member that has
+// been given up cannot come back, and a new voter would outvote the others at once.
+func postponeSource(ctx context.Context, acc *access.Cluster, a AddArgs, staying world.Cluster, work engine.LongWork) (comparisonState, error) {
+	now, err := surveyKnown(ctx, acc)
+	if err != nil {
+		return comparisonDue, err
+	}
+	givesUpMember := slices.ContainsFunc(access.ListLiveVoters(now), func(m world.Member) bool { return staying.Member(m.ID) == nil })
+	if a.addition().Learner && !givesUpMember {
+		work.Text += ", while the learner copies and before its promotion"
+		acc.Look.Postpone(work)
+		return comparisonDeferred, nil
+	}
+	work.First = func(ctx context.Context, l engine.Look) (engine.Loss, error) {
+		acc, err := access.New(l, a.Reach)
+		if err == nil {
+			err = settleSource(ctx, acc, staying, heavyOf(acc).AwaitForChange)
+		}
+		return engine.Loss{}, err
+	}
+	acc.Look.Postpone(work)
+	return comparisonDue, nil
+}
+
+// checkSource makes the comparison before an addition, unless it is settled. A deferred one only begins.
+func checkSource(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArgs) error {
 	state, _ := sourceComparison.Get(h.Look, "")
 	if state == comparisonSettled {
 		return nil
@@ -80,22 +121,64 @@ func checkSource(ctx context.Context, h engine.Hands, acc *access.Cluster) error
 	if err != nil {
 		return err
 	}
+	if state == comparisonDeferred && a.addition().Learner {
+		return beginComparison(ctx, h.Look, a.Reach, c)
+	}
+	if err := settleSource(ctx, acc, c, heavyOf(acc).CompareForChange); err != nil {
+		return err
+	}
+	return h.GuardAgain(ctx)
+}
+
+func beginComparison(ctx context.Context, l engine.Look, r Reach, c world.Cluster) error {
+	copiedLeader.Set(l, "", c.Leader)
+	l.Say, l.Progress, l.Warn, l.Extend = func(string, ...any) {}, func(int64, int64) {}, nil, nil // the task will have ended
+	acc, err := access.New(l, r)
+	if err == nil {
+		heavyOf(acc).CompareInBackground(ctx, c)
+	}
+	return err
+}
+
+// checkCopiedSource finishes a deferred comparison before a learner is promoted. The learner has the data of the leader
+// that it has copied from, which may be an earlier one.
+func checkCopiedSource(ctx context.Context, h engine.Hands, acc *access.Cluster) error {
+	copied, hasCopied := copiedLeader.Get(h.Look, "")
+	if state, _ := sourceComparison.Get(h.Look, ""); state == comparisonSettled || !hasCopied {
+		return nil
+	}
+	c, err := surveyKnown(ctx, acc)
+	if err != nil {
+		return err
+	}
+	err = settleSource(ctx, acc, c, func(ctx context.Context, c world.Cluster) (*heavy.Comparison, error) {
+		compared, err := heavyOf(acc).AwaitForChange(ctx, c)
+		c.Leader = copied
+		return compared, cmp.Or(judgeSource(compared.KeepComparable(), c).Err(), err)
+	})
+	return cmp.Or(err, h.GuardAgain(ctx))
+}
+
+// settleSource compares the voters of c. The run leaves out a comparison that is due only where a plan would, and in a
+// rollback, for which no plan announces a pause.
+func settleSource(ctx context.Context, acc *access.Cluster, c world.Cluster, compare func(context.Context, world.Cluster) (*heavy.Comparison, error)) error {
+	state, _ := sourceComparison.Get(acc.Look, "")
 	if state == comparisonPostponed || len(access.ListLiveVoters(c)) >= 2 {
-		compared, err := heavyOf(acc).CompareForChange(ctx, c)
-		awaitsAnnouncement := errors.Is(err, heavy.ErrNoHarmlessWay) && !c.Budget().IsExposed() && !h.RollsBack
-		isRequired := state == comparisonPostponed || awaitsAnnouncement
+		compared, err := compare(ctx, c)
+		awaitsAnnouncement := errors.Is(err, heavy.ErrNoHarmlessWay) && !c.Budget().IsExposed() && !acc.Look.RollsBack
+		isRequired := state == comparisonPostponed || awaitsAnnouncement || errors.As(err, new(*world.Refusal))
 		if err != nil && (isRequired || ctx.Err() != nil) {
 			return err
 		}
 		if err != nil {
-			warnOfUncomparedSource(h.Look, err.Error())
+			warnOfUncomparedSource(acc.Look, err.Error())
 		}
 		if err := judgeSource(compared.KeepComparable(), c).Err(); err != nil {
 			return err
 		}
 	}
-	sourceComparison.Set(h.Look, "", comparisonSettled)
-	return h.GuardAgain(ctx)
+	sourceComparison.Set(acc.Look, "", comparisonSettled)
+	return nil
 }
 
 // warnOfUncomparedSource does nothing if why is "".

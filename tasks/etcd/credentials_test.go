@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 )
 
 // savedAs is text as editors of other systems save it.
@@ -59,7 +60,7 @@ func TestSavedCredentials(t *testing.T) {
 			if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: config.RootCAs}); err != nil {
 				t.Error(err)
 			}
-			password, err := access.Password(engine.Auth{Username: "root", PasswordFile: written(t, dir, "password", save("sécret \n"))})
+			password, err := credential.Password(engine.Auth{Username: "root", PasswordFile: written(t, dir, "password", save("sécret \n"))})
 			if err != nil || password != "sécret " {
 				t.Errorf("the password: got %q, %v", password, err)
 			}
@@ -144,7 +145,7 @@ func TestUnusableCredentials(t *testing.T) {
 		})
 	}
 	auth := engine.Auth{Username: "root", PasswordFile: written(t, dir, "password", utf16Of("secret", 0))}
-	if _, err := access.Password(auth); err == nil || !strings.Contains(err.Error(), "save it as UTF-8") {
+	if _, err := credential.Password(auth); err == nil || !strings.Contains(err.Error(), "save it as UTF-8") {
 		t.Errorf("a password in UTF-16: got %v", err)
 	}
 	for password, want := range map[string]string{"a ": "ends with a space", " a": "begins with a space", "a\nb": "several lines", "a\t": "invisible"} {

@@ -81,6 +81,17 @@ type Latency struct {
 // compares their data if that is wanted, if they have raised the alarm CORRUPT, or if there
 // is little of it. The error is for credentials that cannot be read.
 func Examine(ctx context.Context, l engine.Look, endpoints []string, compare bool) (Examination, error) {
+	return examine(ctx, l, endpoints, func(*access.Cluster, world.Cluster) bool { return compare })
+}
+
+// ExamineUrgently is Examine with compare, but leaves out a long comparison unless a member is known to have other data.
+func ExamineUrgently(ctx context.Context, l engine.Look, endpoints []string) (Examination, error) {
+	return examine(ctx, l, endpoints, func(a *access.Cluster, c world.Cluster) bool {
+		return len(c.Lacking()) > 0 || !heavyOf(a).IsLong(ctx, c)
+	})
+}
+
+func examine(ctx context.Context, l engine.Look, endpoints []string, compares func(*access.Cluster, world.Cluster) bool) (Examination, error) {
 	if l.Kept == nil {
 		l.Kept = &engine.Kept{} // the connections of the survey serve for the other requests too
 		defer l.Kept.Close()
@@ -105,7 +116,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	all.Go(func() { e.SimpleTokens = access.HasSimpleTokens(ctx, l, e.Cluster) })
 	token, loggedIn := access.KeptToken(l).Read()
 	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
-	all.Go(func() { e.Data, e.Database = examineData(ctx, a, e.Cluster, compare) })
+	all.Go(func() { e.Data, e.Database = examineData(ctx, a, e.Cluster, compares(a, e.Cluster)) })
 	e.Members = lists.MapParallel(e.Cluster.Members, func(m world.Member) MemberFacts { return examineMember(ctx, a, m) })
 	all.Go(func() { e.Leases = countLeases(ctx, a, e.Cluster, e.Members) })
 	e.History = examineHistory(ctx, a, e.Members)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 )
 
 // Comparison is the result of comparing the data of all voters.
@@ -57,12 +58,12 @@ func newComparison(h *heavy.Comparison, err error) *Comparison {
 // examineData compares the voters and reads the leader's database. Only little data is read both ways at once.
 func examineData(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool) (found *Comparison, database DatabaseFacts) {
 	var comparing sync.WaitGroup
-	var read map[string]heavy.Database // by the comparison
+	var read map[string]*etcddb.Digest // by the comparison
 	comparing.Go(func() {
 		isCorrupt := slices.ContainsFunc(c.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
 		if isWanted || isCorrupt {
 			h, err := compareInTime(ctx, a, c)
-			found, read = newComparison(h, err), h.Databases
+			found, read = newComparison(h, err), h.Digests
 		} else {
 			found = compareLittleData(ctx, a, c)
 		}

@@ -2,14 +2,12 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
-	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 )
 
@@ -36,7 +34,7 @@ const (
 // examineDatabase reads the leader's database, if that is wanted or small. The result is zero otherwise, and if a
 // reading fails that nobody has asked for. It uses at most a third of the time that ctx has left. read has the
 // databases that were read already, by member ID.
-func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool, read map[string]heavy.Database) DatabaseFacts {
+func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, isWanted bool, read map[string]*etcddb.Digest) DatabaseFacts {
 	leader := c.Member(c.Leader)
 	if leader == nil || leader.Health != world.Healthy || leader.Endpoint == "" {
 		return DatabaseFacts{}
@@ -78,15 +76,11 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 	return facts
 }
 
-func readDatabase(ctx context.Context, s *Session, m world.Member, limit time.Duration) (heavy.Database, error) {
+func readDatabase(ctx context.Context, s *Session, m world.Member, limit time.Duration) (*etcddb.Digest, error) {
 	if m.Size > int64(limit.Seconds()*snapshotRate) {
-		return heavy.Database{}, fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash"))
+		return nil, fmt.Errorf("it is large, so only %s takes the time", advice.Inline("check", "--hash"))
 	}
-	report, err := s.Heavy().ReadDatabase(ctx, m, func(etcddb.Row) error { return nil })
-	if damage, isDamaged := errors.AsType[*etcddb.Damage](err); isDamaged {
-		return heavy.Database{Damage: damage}, nil
-	}
-	return heavy.Database{Report: report}, err
+	return s.Heavy().Examine(ctx, m)
 }
 
 // compareIndexes asks the member again only if its database seems to be ahead of the survey, as it is after any write.

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/auth"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/trust"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 )
 
 // What other packages use of the internal ones, which have the details.
@@ -46,7 +47,7 @@ type (
 func ClusterVersion(ctx context.Context, l engine.Look) string { return access.ClusterVersion(ctx, l) }
 
 // ReadCredential reads a file that the inventory names in a tls or an auth block.
-func ReadCredential(arg, path string) ([]byte, error) { return access.ReadCredential(arg, path) }
+func ReadCredential(arg, path string) ([]byte, error) { return credential.Read(arg, path) }
 
 // CheckCredentials is nil if the certificates and the password that the inventory names can be read and used.
 func CheckCredentials(c engine.Cluster) error { return access.CheckCredentials(c) }
@@ -55,7 +56,7 @@ func CheckCredentials(c engine.Cluster) error { return access.CheckCredentials(c
 func ClientTLS(files engine.TLS) (*tls.Config, error) { return access.ClientTLS(files) }
 
 // Password reads the password of etcd's user.
-func Password(auth engine.Auth) (string, error) { return access.Password(auth) }
+func Password(auth engine.Auth) (string, error) { return credential.Password(auth) }
 
 // LoginRefused is the error of a login that etcd refused; said is etcd's text.
 func LoginRefused(auth engine.Auth, password, said string, err error) error {

@@ -23,11 +23,14 @@ func (a HealthArgs) postponesHash(l engine.Look, s healthState) bool {
 	return awaitHealth(a, newHealthResults(s)) != nil
 }
 
-// compareForHealth leaves a comparison that pauses the members to the run. A member that gives no HashKV is a result.
+// compareForHealth leaves a comparison that is long, or that pauses the members, to the run. A member that gives no HashKV is a result.
 // Snapshots that are unfinished and show no difference are an error, because the results would read like a difference.
 func compareForHealth(ctx context.Context, a *access.Cluster, c world.Cluster) (*heavy.Comparison, error) {
 	compare := heavyOf(a).CompareForChange
 	isPlan := a.Look.Began.IsZero()
+	if isPlan && heavyOf(a).IsLong(ctx, c) {
+		return nil, engine.ErrImagined
+	}
 	if isPlan {
 		compare = heavyOf(a).Compare
 	}
@@ -60,6 +63,11 @@ func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Clus
 	}
 	if err := heavyOf(a).AnnouncePause(ctx, model); err != nil {
 		return engine.Definite(err)
+	}
+	if l.Postpone != nil && heavyOf(a).IsLong(ctx, model) {
+		work := heavyOf(a).DescribeWork(ctx, model)
+		work.Text += ", in " + l.Task
+		l.Postpone(work)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 func heavyOf(a *access.Cluster) heavy.Cluster {
 	s := &Session{access: a}
 	return heavy.Cluster{
-		Look: a.Look, Send: s.SendTo, AddLogin: s.AddLogin,
+		Look: a.Look, Send: s.SendTo, AddLogin: s.AddLogin, Hosts: memberHosts{a.Look},
 		ReadLoad: func(ctx context.Context, m world.Member) heavy.Load {
 			if m.Size <= heavy.Tiny { // a search for the metrics on its host would take longer than a hash or a snapshot
 				m.Host = ""

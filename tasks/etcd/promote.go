@@ -105,6 +105,9 @@ func applyPromote(ctx context.Context, h engine.Hands, acc *access.Cluster, a Pr
 	if done, err := awaitLearner(ctx, acc, r.ID); done || err != nil {
 		return r, engine.Definite(err)
 	}
+	if err := checkCopiedSource(ctx, h, acc); err != nil {
+		return r, engine.Definite(err)
+	}
 	send := func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.MemberPromote(ctx, id)
 		return err

@@ -29,16 +29,35 @@ func findLossOfRemoval(ctx context.Context, l engine.Look, a RemoveArgs, w *worl
 	if m == nil || !hasServed(*m) || (isDecided && isRun) {
 		return decided
 	}
-	loss := compareLeavingMember(ctx, l, a.Reach, w.Cluster, *m)
-	if ctx.Err() == nil {
-		removalLoss.Set(l, id, loss)
+	model, leaving := w.Clone().Cluster, *m
+	decide := func(ctx context.Context, l engine.Look) (engine.Loss, error) {
+		loss := compareLeavingMember(ctx, l, a.Reach, model, leaving)
+		if ctx.Err() == nil {
+			removalLoss.Set(l, id, loss)
+		}
+		return loss, ctx.Err()
 	}
+	if work, isLong := findLongComparison(ctx, l, a.Reach, withLeaving(model, leaving)); isLong && !leaving.Learner {
+		work.First = decide
+		l.Postpone(work)
+		return engine.Loss{}
+	}
+	loss, _ := decide(ctx, l) // the caller sees the end of ctx too
 	return loss
 }
 
+// withLeaving returns the model with the leaving member first, and the voters that stay.
+func withLeaving(model world.Cluster, leaving world.Member) world.Cluster {
+	leaving.Health = world.Healthy // a plan may have stopped it in the model
+	staying := lists.Filter(access.ListLiveVoters(model), func(other world.Member) bool { return other.ID != leaving.ID })
+	model.Members = append([]world.Member{leaving}, staying...)
+	return model
+}
+
 func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model world.Cluster, leaving world.Member) engine.Loss {
-	id := leaving.ID
-	staying := lists.Filter(access.ListLiveVoters(model), func(other world.Member) bool { return other.ID != id })
+	id, quorum := leaving.ID, model.Budget().Quorum
+	model = withLeaving(model, leaving)
+	leaving, staying := model.Members[0], model.Members[1:]
 	if leaving.Learner || len(staying) == 0 {
 		return engine.Loss{}
 	}
@@ -46,9 +65,6 @@ func compareLeavingMember(ctx context.Context, l engine.Look, r Reach, model wor
 	if err != nil {
 		return engine.Loss{} // the task fails with this error before it removes anything
 	}
-	quorum := model.Budget().Quorum
-	leaving.Health = world.Healthy // a plan may have stopped it in the model
-	model.Members = append([]world.Member{leaving}, staying...)
 	isOutvoted := false
 	compareKeys := keydiff.CompareMembers
 	if leaving.Lacks == 0 {

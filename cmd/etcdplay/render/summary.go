@@ -70,6 +70,9 @@ func (p Paint) Summary(plan *runs.Plan, o *planfile.Outlook) string {
 // summaryFacts adds the duration and the warnings to the facts of a plan. The warnings are far above it.
 func summaryFacts(plan *runs.Plan, o *planfile.Outlook, isBrief bool) []Fact {
 	facts := describePlan(plan, isBrief)
+	if len(plan.Later) > 0 && len(plan.Failed) == 0 {
+		facts = append(facts, Fact{"Checks", plan.Later})
+	}
 	if o != nil && o.Total.Tasks > 0 && plan.ChangesSomething() {
 		facts = append(facts, Fact{"Takes", []string{Duration(o.Total)}})
 	}

@@ -32,13 +32,16 @@ type Plan struct {
 	// a refusal, an unreachable host. Entries ends there.
 	Failed engine.Diagnostics
 	Notes  engine.Diagnostics // warnings
+	// Later says which long checks the run makes, and when. See engine.LongWork.
+	Later []string
 	// GoOn is the command that leads on if a resume is refused, and Advice is the sentence before it.
 	Advice, GoOn string
 
 	announcements engine.Diagnostics // see ListAnnouncements
 
-	cause          error     // why Failed is set, for the exit code; nil if it is not
-	removesUnknown bool      // see RemovesUnknownMember
+	cause          error // why Failed is set, for the exit code; nil if it is not
+	removesUnknown bool  // see RemovesUnknownMember
+	longWork       []engine.LongWork
 	obstacle       *Obstacle // see FindCertainObstacle
 	rejected       []Entry   // tasks whose results fail their postconditions
 }

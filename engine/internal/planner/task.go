@@ -352,7 +352,7 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 	}
 	look := w.newLook(host)
-	look.Resumes = w.resumed != nil
+	look.Resumes, look.Postpone = w.resumed != nil, w.postponeFor(e)
 	look.Warn = func(summary, detail string) {
 		warning := asWarning(engine.Diagnostic{Summary: summary, Detail: detail})
 		w.addWarnings(engine.Diagnostics{warning})

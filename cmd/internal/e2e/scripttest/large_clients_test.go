@@ -146,28 +146,37 @@ func throttle(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // hashCount counts finished hashes, but not the requests that only test the role root.
-var hashCount = regexp.MustCompile(`(?m)^etcd_mvcc_hash_rev_duration_seconds_count (\d+)$`)
+var (
+	hashCount     = regexp.MustCompile(`(?m)^etcd_mvcc_hash_rev_duration_seconds_count (\d+)$`)
+	snapshotCount = regexp.MustCompile(`(?m)^grpc_server_started_total\{grpc_method="Snapshot".*\} (\d+)$`)
+)
 
-func printHashes(ts *testscript.TestScript, neg bool, args []string) {
-	requireArgs(ts, neg, args, "hashes")
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: rig.Scale(time.Minute)}
-	var counts []string
-	for _, h := range script.Sandbox(ts).Hosts() {
-		if h.Spare {
-			continue
+// printCounts returns a command that prints a counter of each member, or - for one that does not answer.
+func printCounts(name string, counter *regexp.Regexp) func(*testscript.TestScript, bool, []string) {
+	return func(ts *testscript.TestScript, neg bool, args []string) {
+		requireArgs(ts, neg, args, name)
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: rig.Scale(time.Minute)}
+		var counts []string
+		for _, h := range script.Sandbox(ts).Hosts() {
+			if h.Spare {
+				continue
+			}
+			response, err := client.Get(h.ClientURL() + "/metrics")
+			if err != nil {
+				counts = append(counts, "-")
+				continue
+			}
+			text, err := io.ReadAll(response.Body)
+			response.Body.Close()
+			ts.Check(err)
+			found := counter.FindSubmatch(text)
+			if found == nil {
+				ts.Fatalf("the metrics of %s do not count %s", h.Name, name)
+			}
+			counts = append(counts, string(found[1]))
 		}
-		response, err := client.Get(h.ClientURL() + "/metrics")
-		ts.Check(err)
-		text, err := io.ReadAll(response.Body)
-		response.Body.Close()
-		ts.Check(err)
-		found := hashCount.FindSubmatch(text)
-		if found == nil {
-			ts.Fatalf("the metrics of %s do not count hashes", h.Name)
-		}
-		counts = append(counts, string(found[1]))
+		fmt.Fprintln(ts.Stdout(), strings.Join(counts, " "))
 	}
-	fmt.Fprintln(ts.Stdout(), strings.Join(counts, " "))
 }
 
 func awaitGrowth(ts *testscript.TestScript, neg bool, args []string) {

@@ -109,7 +109,8 @@ func commands() map[string]script.Command {
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
 		"clients": clientsCommand, "reboot": rebootCommand, "segments": segmentsCommand,
-		"rot": rot, "fill": fill, "evict": evict, "churn": churn, "hold": hold, "throttle": throttle, "hashes": printHashes, "grows": awaitGrowth,
+		"rot": rot, "fill": fill, "evict": evict, "churn": churn, "hold": hold, "throttle": throttle, "grows": awaitGrowth,
+		"hashes": printCounts("hashes", hashCount), "snapshots": printCounts("snapshots", snapshotCount),
 	})
 	return all
 }

@@ -23,6 +23,8 @@ import (
 // Options says what else to observe.
 type Options struct {
 	Hash bool // compare the data of all voters; this reads the whole key space of each
+	// IsUrgent says that a repair waits, so that Hash leaves out a long comparison on which no decision depends.
+	IsUrgent bool
 	// PlansFollow says that trial plans follow, which need the hashes of the voters. The check then compares them first.
 	PlansFollow bool
 	// Hosts is the hosts of the inventory, which are read too. Without any, only etcd is
@@ -108,7 +110,7 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 	}
 	findStrays := seekStrays(ctx, l, o.SpareHosts)
 	var err error
-	f.Examination, err = etcd.Examine(ctx, l, endpoints, o.Hash)
+	f.Examination, err = o.examine(ctx, l, endpoints)
 	all.Wait()
 	f.Strays = findStrays(f.Cluster)
 	if err != nil {
@@ -116,7 +118,7 @@ func Begin(ctx context.Context, l engine.Look, endpoints []string, o Options) (*
 	}
 	if near, ok := findDetours(l, f.Cluster, g.hosts); ok {
 		l = near
-		f.Examination, err = etcd.Examine(ctx, l, endpoints, o.Hash)
+		f.Examination, err = o.examine(ctx, l, endpoints)
 		if err != nil {
 			return nil, err
 		}
@@ -187,4 +189,11 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	}
 	g.readLeftovers(ctx, lacksMembers)
 	return nil
+}
+
+func (o Options) examine(ctx context.Context, l engine.Look, endpoints []string) (etcd.Examination, error) {
+	if o.Hash && o.IsUrgent {
+		return etcd.ExamineUrgently(ctx, l, endpoints)
+	}
+	return etcd.Examine(ctx, l, endpoints, o.Hash)
 }

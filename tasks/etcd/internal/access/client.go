@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/silence"
@@ -99,7 +100,7 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 		return nil, err
 	}
 	a.Hosts = clientcert.Of(l)
-	a.Password, err = Password(l.Cluster.Auth)
+	a.Password, err = credential.Password(l.Cluster.Auth)
 	return a, err
 }
 

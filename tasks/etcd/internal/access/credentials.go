@@ -4,29 +4,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 )
-
-// ReadCredential reads a file that the inventory names in a tls or an auth block. It
-// removes a byte order mark and converts UTF-16, which some editors write. Except in a
-// password, it also removes spaces around lines, which copies from YAML have. arg is the name
-// of the argument, for errors.
-func ReadCredential(arg, path string) ([]byte, error) {
-	kind := input.Key
-	if arg == "password_file" {
-		kind = input.Password
-	}
-	text, err := input.Read(kind, path)
-	if err != nil {
-		return nil, fmt.Errorf("%w (%s)", err, arg)
-	}
-	return text, nil
-}
 
 // CheckCredentials is nil if the certificates and the password that the inventory names
 // can be read and used.
@@ -34,7 +17,7 @@ func CheckCredentials(c engine.Cluster) error {
 	if _, err := ClientTLS(c.TLS); err != nil {
 		return err
 	}
-	_, err := Password(c.Auth)
+	_, err := credential.Password(c.Auth)
 	return err
 }
 
@@ -81,34 +64,6 @@ func ReadPair(certFile, keyFile string) (*tls.Certificate, error) {
 		return nil, fmt.Errorf("the key in %s (key_file) does not match the certificate in %s (cert_file)", keyFile, certFile)
 	}
 	return chain.WithKey(key), nil
-}
-
-// Password reads the password of etcd's user. It is "" without a user.
-func Password(auth engine.Auth) (string, error) {
-	switch {
-	case auth.Username == "":
-		return "", nil
-	case auth.PasswordEnv != "":
-		p, ok := os.LookupEnv(auth.PasswordEnv)
-		if !ok || p == "" {
-			return "", fmt.Errorf("the password of etcd's user %s is read from the environment variable %s, which is not set", auth.Username, auth.PasswordEnv)
-		}
-		return p, nil
-	case auth.PasswordFile != "":
-		text, err := ReadCredential("password_file", auth.PasswordFile)
-		if err != nil {
-			return "", fmt.Errorf("the password of etcd's user %s: %w", auth.Username, err)
-		}
-		p := strings.TrimRight(string(text), "\r\n")
-		switch {
-		case p == "":
-			return "", fmt.Errorf("the password of etcd's user %s is read from %s, which is empty", auth.Username, auth.PasswordFile)
-		case strings.ContainsRune(p, 0):
-			return "", fmt.Errorf("the password of etcd's user %s: %s (password_file) contains NUL bytes, like UTF-16 without a byte order mark; save it as UTF-8", auth.Username, auth.PasswordFile)
-		}
-		return p, nil
-	}
-	return "", fmt.Errorf("the inventory has etcd's user %s, but neither password_env nor password_file", auth.Username)
 }
 
 // LoginRefused is the error of a login that etcd refused; said is etcd's text. It points

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -205,7 +206,7 @@ func planAuth(p engine.Planning, a authArgs, s authState) (engine.Planned, authR
 }
 
 func precheckAuth(ctx context.Context, l engine.Look, a authArgs, w *world.World) error {
-	if _, err := access.Password(l.Cluster.Auth); err != nil { // the plan of a new cluster sends no request that would report it
+	if _, err := credential.Password(l.Cluster.Auth); err != nil { // the plan of a new cluster sends no request that would report it
 		return err
 	}
 	if err := access.PrecheckRoot(ctx, l, a, w); err != nil || a.Enabled == nil || !*a.Enabled {

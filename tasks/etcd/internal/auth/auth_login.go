@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 )
 
@@ -24,7 +25,7 @@ func judgeLogin(ctx context.Context, l engine.Look, c world.Cluster) (v world.Ve
 	const withPassword = "set a password for root: pass --var password_file=PATH or --var password_env=NAME to enable-auth, or add an auth block to the inventory"
 	refuse := func(id, text, help string) { v.Checks = append(v.Checks, world.Check{ID: id, Text: text, Help: help}) }
 	names, err := listLoginNames(ctx, l)
-	password, _ := access.Password(l.Cluster.Auth) // the first request has reported one that cannot be read
+	password, _ := credential.Password(l.Cluster.Auth) // the first request has reported one that cannot be read
 	switch {
 	case err != nil:
 		refuse("keeps-login", err.Error(), "")

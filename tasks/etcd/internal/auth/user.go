@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -266,7 +267,7 @@ func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {
 		return err
 	}
 	own := a.Name
-	password, err := access.Password(l.Cluster.Auth)
+	password, err := credential.Password(l.Cluster.Auth)
 	check := world.Check{ID: "keeps-login", Help: "to change this user, first set another user that has the role root in the inventory"}
 	switch {
 	case err != nil:

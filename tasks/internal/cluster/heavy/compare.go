@@ -59,11 +59,14 @@ const mostExtended = 3
 func (c Cluster) begin(ctx context.Context, cluster world.Cluster) *comparer {
 	earlier, _ := comparisons.Get(c.Look, c.Look.Task)
 	comparisons.Set(c.Look, c.Look.Task, earlier+1)
+	k := c.newComparer(ctx, cluster)
+	k.mayExtend = c.Look.Extend != nil && earlier < mostExtended
+	return k
+}
+
+func (c Cluster) newComparer(ctx context.Context, cluster world.Cluster) *comparer {
 	readable := listReadable(cluster)
-	return &comparer{
-		Cluster: c, cluster: cluster, readable: readable, loads: c.readLoadsOnce(ctx, readable),
-		mayExtend: c.Look.Extend != nil && earlier < mostExtended,
-	}
+	return &comparer{Cluster: c, cluster: cluster, readable: readable, loads: c.readLoadsOnce(ctx, readable)}
 }
 
 func (k *comparer) extend(d time.Duration) {

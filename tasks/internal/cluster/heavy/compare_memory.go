@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
@@ -17,7 +18,8 @@ import (
 // apply the same raft log. Only a restart lets a member load other data.
 type equalMembers struct {
 	ofSnapshots bool
-	started     map[string]float64 // Load.Started, by member ID
+	started     map[string]float64        // Load.Started, by member ID
+	digests     map[string]*etcddb.Digest // likewise; nil after a comparison by HashKV
 }
 
 // keptForCommand returns what all steps of the command share.
@@ -31,7 +33,7 @@ func (c Cluster) keptForCommand() *engine.Kept {
 func (k *comparer) rememberEqual(h *Comparison) {
 	equal := equalMembers{ofSnapshots: h.OfSnapshots}
 	if len(k.listUnread(h)) == 0 && h.AreAnswersEqual() {
-		equal.started = map[string]float64{}
+		equal.started, equal.digests = map[string]float64{}, h.Digests
 		for id, load := range k.loads() {
 			equal.started[id] = load.Started
 		}
@@ -48,11 +50,29 @@ func (k *comparer) recallEqual() (h *Comparison, isKnown bool) {
 		return nil, false
 	}
 	h = k.newComparison()
-	h.OfSnapshots = equal.ofSnapshots
+	h.OfSnapshots, h.Digests = equal.ofSnapshots, equal.digests
 	for _, m := range k.readable {
 		h.add(m.ID, Sum{})
 	}
 	return h, true
+}
+
+// recallDigests returns the digests with which new members can be compared. There are none after a restart, which may
+// have lost later writes.
+func (k *comparer) recallDigests() map[string]*etcddb.Digest {
+	equal, _ := memo.Get[equalMembers](k.keptForCommand(), k.cluster.ID)
+	known := map[string]*etcddb.Digest{}
+	for _, m := range k.readable {
+		started, wasCompared := equal.started[m.ID]
+		if !wasCompared {
+			continue
+		}
+		if started == 0 || started != k.loads()[m.ID].Started || equal.digests[m.ID] == nil {
+			return nil
+		}
+		known[m.ID] = equal.digests[m.ID]
+	}
+	return known
 }
 
 // lastComparison is shared by a check and the plans that follow it, whatever its result. So a plan cannot see a
@@ -65,30 +85,49 @@ type lastComparison struct {
 func (k *comparer) share(h *Comparison, err error) (*Comparison, error) {
 	if !errors.Is(err, context.Canceled) {
 		memo.Put(k.Look.Kept, k.cluster.ID, lastComparison{h, err})
+		for _, m := range k.cluster.Members {
+			memo.Put(k.Look.Kept, m.ID, h.Digests[m.ID])
+		}
 	}
 	return h, err
 }
 
+// recallDigest returns the digest of a member from the last comparison by snapshots; nil if there is none, or if the
+// member has lost writes, perhaps since then.
+func (c Cluster) recallDigest(m world.Member) *etcddb.Digest {
+	if m.Lacks > 0 {
+		return nil
+	}
+	d, _ := memo.Get[*etcddb.Digest](c.Look.Kept, m.ID)
+	return d
+}
+
 // Recall is Compare for a plan. It returns the last comparison, even an unfinished one, if that was of all these voters.
 func (c Cluster) Recall(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
-	last, isKnown := memo.Get[lastComparison](c.Look.Kept, cluster.ID)
-	if !isKnown {
-		return c.Compare(ctx, cluster)
+	if last, isRecalled := c.newComparer(ctx, cluster).recallLast(); isRecalled {
+		return last.Comparison, last.err
 	}
-	h := &Comparison{Revision: last.Revision, OfSnapshots: last.OfSnapshots, By: map[string]Sum{}}
-	var err error
-	for _, m := range cluster.Members {
+	return c.Compare(ctx, cluster)
+}
+
+// recallLast returns the last comparison with only the present voters; false if it has not included them all.
+func (k *comparer) recallLast() (_ lastComparison, isRecalled bool) {
+	last, isKnown := memo.Get[lastComparison](k.Look.Kept, k.cluster.ID)
+	if !isKnown {
+		return last, false
+	}
+	own := lastComparison{Comparison: &Comparison{Revision: last.Revision, OfSnapshots: last.OfSnapshots, By: map[string]Sum{}, Digests: last.Digests}}
+	for _, m := range k.cluster.Members {
 		got, hasAnswered := last.By[m.ID]
 		switch {
 		case m.Learner:
 		case hasAnswered:
-			h.By[m.ID] = got
+			own.By[m.ID] = got
 		case slices.Contains(last.Missing, m.ID):
-			h.Missing = append(h.Missing, m.ID)
-			err = last.err
+			own.Missing, own.err = append(own.Missing, m.ID), last.err
 		default:
-			return c.Compare(ctx, cluster)
+			return last, false
 		}
 	}
-	return h, err
+	return own, true
 }

@@ -19,6 +19,9 @@ import (
 // mayPause says, by cluster ID, whether a plan has allowed a pause. The ID is "" for a cluster that the run creates.
 const mayPause engine.Decision[bool] = "may_pause"
 
+// lacksHarmlessWay says, by cluster ID, why a run has had to refuse a comparison. The plan of its resume announces the pause.
+const lacksHarmlessWay engine.Decision[string] = "lacks_harmless_way"
+
 // CompareForChange is Compare for a run whose plan has called AnnouncePause. If no harmless way exists, it compares by
 // HashKV, however long each member pauses. The error wraps ErrNoHarmlessWay if it may not do that.
 func (c Cluster) CompareForChange(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
@@ -30,6 +33,7 @@ func (c Cluster) CompareForChange(ctx context.Context, cluster world.Cluster) (*
 		return h, refusePause(err)
 	}
 	if !isPauseAllowed(c.Look, cluster.ID) {
+		lacksHarmlessWay.Set(c.Look, cluster.ID, prose.OneLine(err.Error()))
 		return h, refuseUnannouncedPause(c.Look, err)
 	}
 	k := c.begin(ctx, cluster)
@@ -55,7 +59,7 @@ func (c Cluster) AnnouncePauseFor(ctx context.Context, cluster world.Cluster, ca
 	if cluster.Budget().Healthy < 2 || LargestInUse(readable) <= Tiny {
 		return nil
 	}
-	k := &comparer{Cluster: c, cluster: cluster, readable: readable, loads: c.readLoadsOnce(ctx, readable)}
+	k := c.newComparer(ctx, cluster)
 	if cause == nil {
 		cause = k.foreseePause(ctx)
 	}
@@ -91,7 +95,13 @@ func (k *comparer) foreseePause(ctx context.Context) error {
 	if errors.Is(last.err, ErrNoHarmlessWay) {
 		return last.err
 	}
-	if !hasScratchRoom(k.readable) && !k.areQuick(ctx, k.readable, k.loads) {
+	if why, isDecided := lacksHarmlessWay.Get(k.Look, k.cluster.ID); isDecided {
+		return engine.Tag(errors.New(why), ErrNoHarmlessWay)
+	}
+	if canCreateScratch() {
+		return nil
+	}
+	if far, _ := k.listDownloaded(ctx); len(far) > 0 && !k.areQuick(ctx, k.readable, k.loads) {
 		return ErrNoRoom
 	}
 	return nil

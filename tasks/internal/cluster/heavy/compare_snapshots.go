@@ -5,20 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 )
 
-// This file compares members without HashKV: this process reads a snapshot of one member after the other. That delays
-// no write. Reading the keys by ranges would not either, but etcd exits at a row that it cannot decode. Reading
+// This file compares members without HashKV: each host sums up the snapshot of its member, all at the same time. That
+// delays no write. Reading the keys by ranges would not either, but etcd exits at a row that it cannot decode. Reading
 // the database into the page cache before a hash needs the host, and does not help a member with millions of keys or a
 // starved processor.
 
@@ -34,32 +36,40 @@ const (
 // snapshotComparison is the state of compareSnapshots.
 type snapshotComparison struct {
 	*comparer
-	result  *Comparison
-	digests map[string]*digest // by member ID
+	result *Comparison
+	sound  map[string]*etcddb.Digest // by member ID; they are intact, and have the revision
 
+	// Downloads take turns, since each would make the others slower. The next fields belong to the one whose turn it is.
+	turn        chan struct{}
 	begun, said time.Time
-	done, total int64 // bytes of all snapshots; done has the finished ones
+	done, total int64 // bytes of the downloads; done has the finished ones
 }
 
-// compareSnapshots begins again if a compaction has overtaken it. The second try has all the time until the next one.
+// compareSnapshots reads only the new members if an earlier comparison has found the others equal. It begins again if a
+// compaction has overtaken it. The second try has all the time until the next one.
 func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
-	h, err := k.compareSnapshotsOnce(ctx)
+	h, err := k.compareSnapshotsOnce(ctx, k.recallDigests())
 	if errors.Is(err, errCompactedMeanwhile) {
-		return k.compareSnapshotsOnce(ctx)
+		return k.compareSnapshotsOnce(ctx, nil)
 	}
 	return h, err
 }
 
-func (k *comparer) compareSnapshotsOnce(ctx context.Context) (*Comparison, error) {
-	c := &snapshotComparison{comparer: k, result: k.newComparison(), digests: map[string]*digest{}, begun: time.Now()}
-	c.result.OfSnapshots, c.result.Databases = true, map[string]Database{}
-	for _, m := range k.readable {
-		c.total += m.Size
+// compareSnapshotsOnce takes the digests that are known, which have one revision.
+func (k *comparer) compareSnapshotsOnce(ctx context.Context, known map[string]*etcddb.Digest) (*Comparison, error) {
+	c := &snapshotComparison{comparer: k, result: k.newComparison(), sound: map[string]*etcddb.Digest{}, turn: make(chan struct{}, 1)}
+	c.result.OfSnapshots, c.result.Digests = true, map[string]*etcddb.Digest{}
+	for id, d := range known {
+		c.sound[id], c.result.Digests[id], c.result.Revision = d, d, d.Revision
 	}
 	defer k.say("")
-	err := c.run(ctx)
-	for id, sum := range finishDigests(c.digests) {
-		c.result.add(id, sum)
+	err := c.run(ctx, lists.Filter(k.readable, func(m world.Member) bool { return known[m.ID] == nil }))
+	var compacted int64
+	for _, d := range c.sound {
+		compacted = max(compacted, d.Report.Compacted)
+	}
+	for id, d := range c.sound {
+		c.result.add(id, Sum{Hash: d.Sum(compacted)})
 	}
 	err = cmp.Or(err, c.judgeDamage())
 	return c.result, k.explainUnfinished(c.result, err)
@@ -68,10 +78,13 @@ func (k *comparer) compareSnapshotsOnce(ctx context.Context) (*Comparison, error
 // judgeDamage makes outliers of the damaged members. Without an intact database beside them, nothing was compared.
 func (c *snapshotComparison) judgeDamage() error {
 	for _, m := range c.readable {
-		damage := c.result.Databases[m.ID].Damage
+		var damage *etcddb.Damage
+		if d := c.result.Digests[m.ID]; d != nil {
+			damage = d.Damage
+		}
 		switch {
 		case damage == nil:
-		case len(c.digests) == 0:
+		case len(c.sound) == 0:
 			return fmt.Errorf("the database of %s is damaged (%s), and no member has an intact one", c.cluster.UniqueLabel(m), describeDamage(damage))
 		default:
 			c.result.add(m.ID, Sum{Damage: describeDamage(damage)})
@@ -82,58 +95,107 @@ func (c *snapshotComparison) judgeDamage() error {
 
 func describeDamage(d *etcddb.Damage) string { return cmp.Or(d.Reason, "it "+string(d.Verdict)) }
 
+// reading is the result of one member.
+type reading struct {
+	*etcddb.Digest
+	err error
+}
+
 // run goes on without a member that fails, unless the cause concerns all members.
-func (c *snapshotComparison) run(ctx context.Context) (failed error) {
+func (c *snapshotComparison) run(ctx context.Context, members []world.Member) (failed error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	for _, m := range c.readable {
-		err := c.readMember(ctx, m, func(done, _ int64) {
-			if err := c.noteProgress(ctx, m, done); err != nil {
-				cancel(err)
-			}
-		})
-		c.done += m.Size
-		switch {
-		case err == nil:
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case errors.Is(err, conn.ErrNotPermitted):
-			return err
-		case IsSnapshotRefused(err), errors.Is(err, errCompactedMeanwhile):
-			return engine.Tag(err, ErrNoHarmlessWay)
-		default:
-			failed = cmp.Or(failed, engine.Tag(errors.New(status.Convert(err).Message()), err))
+	for _, m := range members {
+		c.extend(progress.AtSlowRate(2 * m.Size))
+		if !c.prefersHost(m) {
+			c.total += m.Size
 		}
 	}
-	return failed
+	if len(c.sound) == 0 && len(members) > 0 { // the later the revision, the later a compaction reaches it
+		revision, _ := c.ReadRevision(ctx, members[0]) // the next request reports the error
+		c.result.Revision = max(c.result.Revision, revision)
+	}
+	c.say("comparing the members by their snapshots of %s", size.Format(LargestInUse(members)))
+	all := make([]reading, len(members))
+	var onHosts sync.WaitGroup
+	for i, m := range members {
+		if c.prefersHost(m) {
+			onHosts.Go(func() { all[i] = c.readMember(ctx, m, cancel) })
+		}
+	}
+	for i, m := range members {
+		if !c.prefersHost(m) {
+			all[i] = c.readMember(ctx, m, cancel)
+		}
+	}
+	onHosts.Wait()
+	for i, got := range all {
+		if err := cmp.Or(got.err, c.take(members[i], got)); err != nil {
+			failed = cmp.Or(failed, engine.Tag(errors.New(status.Convert(err).Message()), err))
+			if errors.Is(err, errCompactedMeanwhile) {
+				cancel(engine.Tag(err, ErrNoHarmlessWay))
+			}
+		}
+	}
+	if failed != nil {
+		return cmp.Or(context.Cause(ctx), failed)
+	}
+	return nil
 }
 
 var errCompactedMeanwhile = errors.New("the history was compacted beyond the revision of the comparison meanwhile")
 
-func (c *snapshotComparison) readMember(ctx context.Context, m world.Member, report Progress) error {
-	c.extend(progress.AtSlowRate(2 * m.Size))
-	revision, err := c.ReadRevision(ctx, m) // the member then has all that the others had before
-	if err != nil {
-		return err
+// readMember calls giveUp if the other members need not be read either.
+func (c *snapshotComparison) readMember(ctx context.Context, m world.Member, giveUp context.CancelCauseFunc) (got reading) {
+	if _, got.err = c.ReadRevision(ctx, m); got.err == nil { // the member then has all that the others had before
+		got.Digest, got.err = c.readDigest(ctx, m, c.result.Revision, c.downloadInTurn(m, giveUp))
 	}
-	if len(c.result.Databases) == 0 { // the later the revision, the later a compaction reaches it
-		c.result.Revision = max(c.result.Revision, revision)
-	}
-	d := newDigest(c.result.Revision)
-	found, err := c.readDatabase(ctx, m, report, d.add)
-	damage, isDamaged := errors.AsType[*etcddb.Damage](err)
 	switch {
-	case isDamaged: // see judgeDamage
-	case err != nil:
-		return err
-	case found.Last < c.result.Revision:
+	case errors.Is(got.err, conn.ErrNotPermitted):
+		giveUp(got.err)
+	case IsSnapshotRefused(got.err):
+		giveUp(engine.Tag(got.err, ErrNoHarmlessWay))
+	}
+	return got
+}
+
+func (c *snapshotComparison) downloadInTurn(m world.Member, giveUp context.CancelCauseFunc) download {
+	return func(ctx context.Context, transfer func(context.Context, Progress) error) error {
+		select {
+		case c.turn <- struct{}{}:
+			defer func() { <-c.turn }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if c.prefersHost(m) { // its host has failed
+			c.total += m.Size
+		}
+		if c.begun.IsZero() {
+			c.begun = time.Now()
+		}
+		defer func() { c.done += m.Size }()
+		return transfer(ctx, func(done, _ int64) {
+			if err := c.noteProgress(ctx, m, done); err != nil {
+				giveUp(err)
+			}
+		})
+	}
+}
+
+// take adds the digest of a member that was read.
+func (c *snapshotComparison) take(m world.Member, got reading) error {
+	switch {
+	case got.err != nil:
+		return nil
+	case got.Damage != nil: // see judgeDamage
+	case got.Report.Last < c.result.Revision:
 		c.result.add(m.ID, Sum{Behind: true})
-	case found.Compacted > c.result.Revision:
+	case got.Report.Compacted > c.result.Revision:
 		return errCompactedMeanwhile
 	default:
-		c.digests[m.ID] = d.end(found.Compacted)
+		c.sound[m.ID] = got.Digest
 	}
-	c.result.Databases[m.ID] = Database{Report: found, Damage: damage}
+	c.result.Digests[m.ID] = got.Digest
 	return nil
 }
 
@@ -147,7 +209,7 @@ func (c *snapshotComparison) noteProgress(ctx context.Context, m world.Member, r
 	if time.Since(c.said) >= time.Second {
 		c.said = time.Now()
 		c.say("comparing the members by their snapshots: reading %s of %s", size.Format(m.Size), c.cluster.UniqueLabel(m))
-		c.extend(progress.AtSlowRate(m.Size)) // for the check of the file
+		c.extend(progress.AtSlowRate(m.Size))
 	}
 	deadline, isLimited := ctx.Deadline()
 	if !isLimited || c.Look.Extend != nil {

@@ -131,7 +131,7 @@ func TestDamageIsNoMajority(t *testing.T) {
 		damageFirst(c, 3)
 		for range 2 { // nothing equal is remembered
 			h, err := c.Compare(t.Context(), c.surveyed)
-			if err == nil || len(h.Missing) != 3 || h.Databases["1"].Damage == nil {
+			if err == nil || len(h.Missing) != 3 || h.Digests["1"].Damage == nil {
 				t.Errorf("got %+v and %v, want the damage, and no comparison", h, err)
 			}
 		}

@@ -16,14 +16,8 @@ type Comparison struct {
 	OfSnapshots bool
 	By          map[string]Sum // by member ID
 	Missing     []string       // IDs of the voters that have no hash, sorted
-	// Databases has what these snapshots have shown besides, by member ID.
-	Databases map[string]Database
-}
-
-// Database is the result of checking a member's snapshot.
-type Database struct {
-	Report etcddb.Report
-	Damage *etcddb.Damage // nil if all of it could be read
+	// Digests has what these snapshots have shown, by member ID.
+	Digests map[string]*etcddb.Digest
 }
 
 // Sum is the hash of one voter.

@@ -1,80 +1,147 @@
 package heavy
 
 import (
-	"encoding/binary"
-	"hash/crc32"
-	"hash/maphash"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"time"
 
+	"google.golang.org/grpc"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
-// digest sums up a database up to a revision. It includes what HashKV does: the row that each key has at that revision,
-// and the history since the compaction. Unlike HashKV, it can be compared with that of a member which has compacted more.
-type digest struct {
-	revision int64
-	// current has the checksum of each key's row, by a hash of its name. end replaces it by keys.
-	current map[uint64]uint32
-	seed    maphash.Seed
-	keys    uint32
-	// history has the sums of the rows, by their revision divided by spanRevisions.
-	history   map[int64]uint32
-	compacted int64
+// This file sums up the snapshot of one member as it arrives: on the member's host, or else on this machine.
+
+// Little is the size in bytes up to which a snapshot is downloaded. That is faster than sending this program to its host.
+const Little = 32 << 20
+
+// Hosts is the way to the hosts of the members.
+type Hosts interface {
+	// Check returns why a member's host cannot compute a digest, as far as that shows at once.
+	Check(context.Context, world.Member) error
+	// ReadDigest calls the function of that name on the member's host.
+	ReadDigest(context.Context, world.Member, DigestRequest) (*etcddb.Digest, error)
 }
 
-// spanRevisions is how many revisions share one sum. Of the span in which a compaction ends, only current rows are compared.
-const spanRevisions = 256
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func newDigest(revision int64) *digest {
-	return &digest{revision: revision, current: map[uint64]uint32{}, seed: maphash.MakeSeed(), history: map[int64]uint32{}}
+// DigestRequest may be sent to a process on a host.
+type DigestRequest struct {
+	Revision int64 `json:"revision"`
+	Quota    int64 `json:"quota"` // see WithinQuota
 }
 
-// add takes the rows, oldest first.
-func (d *digest) add(r etcddb.Row) error {
-	if r.Revision > d.revision || len(r.Key) == 0 {
-		return nil
+// ReadDigest sums up a snapshot of the member that cc leads to. It keeps only the keys and checksums, in a file without a name.
+func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, report Progress) (*etcddb.Digest, error) {
+	scratch, err := keyset.CreateScratch()
+	if err != nil {
+		return nil, engine.Tag(err, ErrNoRoom)
 	}
-	var revision [8]byte
-	binary.BigEndian.PutUint64(revision[:], uint64(r.Revision))
-	sum := crc32.Update(crc32.Checksum(revision[:], castagnoli), castagnoli, r.Entry)
-	d.history[r.Revision/spanRevisions] += sum
-	name := maphash.Bytes(d.seed, r.Key)
-	if r.Deleted {
-		delete(d.current, name)
-	} else {
-		d.current[name] = sum
+	defer scratch.Close() // it has no name, so this frees its space
+	var condensed *etcddb.Condensed
+	err = WithinQuota(ctx, cc, q.Quota, report, func(ctx context.Context, p Permit, report Progress) error {
+		return p.Read(ctx, cc, report, func(snapshot io.Reader) (err error) {
+			condensed, err = etcddb.Condense(snapshot, scratch)
+			return err
+		})
+	})
+	if errors.As(err, new(*fs.PathError)) {
+		return nil, engine.Tag(err, ErrNoRoom)
 	}
-	return nil
+	if err != nil {
+		return nil, err
+	}
+	return condensed.Digest(ctx, q.Revision)
 }
 
-// end takes the revision of the database's compaction, and frees the memory of the keys.
-func (d *digest) end(compacted int64) *digest {
-	for _, sum := range d.current {
-		d.keys += sum
-	}
-	d.current, d.compacted = nil, compacted
-	return d
+// Examine checks a member's database, as etcddb.Database.Check does.
+func (c Cluster) Examine(ctx context.Context, m world.Member) (*etcddb.Digest, error) {
+	return c.readDigest(ctx, m, 0, c.downloadAlone(m))
 }
 
-// finishDigests returns sums that include the history which all members have.
-func finishDigests(byID map[string]*digest) map[string]Sum {
-	firstSpan := int64(0)
-	for _, d := range byID {
-		if d.compacted > 0 {
-			firstSpan = max(firstSpan, d.compacted/spanRevisions+1)
+// download runs the transfer of a snapshot to this machine.
+type download func(ctx context.Context, transfer func(context.Context, Progress) error) error
+
+func (c Cluster) downloadAlone(m world.Member) download {
+	return func(ctx context.Context, transfer func(context.Context, Progress) error) error {
+		return transfer(ctx, c.reportReading(m))
+	}
+}
+
+func (c Cluster) reportReading(m world.Member) Progress {
+	return func(done, total int64) {
+		if total >= progress.Large {
+			c.say("reading the database of %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
 		}
 	}
-	sums := map[string]Sum{}
-	for id, d := range byID {
-		var history uint32
-		for span, sum := range d.history {
-			if span >= firstSpan {
-				history += sum
-			}
-		}
-		both := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, d.keys), history)
-		sums[id] = Sum{Hash: crc32.Checksum(both, castagnoli)}
+}
+
+// readDigest downloads the snapshot if the host has failed, unless that would only be slower.
+func (c Cluster) readDigest(ctx context.Context, m world.Member, revision int64, here download) (d *etcddb.Digest, err error) {
+	q := DigestRequest{Revision: revision, Quota: m.Quota}
+	if q.Quota == 0 && m.InUse > Tiny { // a tiny snapshot takes only a moment
+		q.Quota = c.ReadLoad(ctx, m).Quota
 	}
-	return sums
+	if c.prefersHost(m) {
+		d, err = c.Hosts.ReadDigest(ctx, m, q)
+		if err == nil || ctx.Err() != nil || errors.Is(err, ErrQuota) {
+			return d, err
+		}
+		c.say("downloading the snapshot of %s, because its host cannot read it: %s", m.Label(), prose.OneLine(err.Error()))
+	}
+	err = here(ctx, func(ctx context.Context, report Progress) error {
+		return c.Send(ctx, m.Endpoint, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+			d, err = ReadDigest(c.AddLogin(ctx, cc), cc, q, report)
+			return err
+		})
+	})
+	return d, err
+}
+
+func (c Cluster) prefersHost(m world.Member) bool { return c.Hosts != nil && m.Size > Little }
+
+// Read opens the transfer, and gives it to consume. It ends if the member sends nothing for a minute.
+func (p Permit) Read(ctx context.Context, cc *grpc.ClientConn, report Progress, consume func(snapshot io.Reader) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(scratchPatience, cancel)
+	defer silence.Stop()
+	next, err := p.Open(ctx, cc)
+	if err != nil {
+		return err
+	}
+	var received int64
+	return consume(&blockReader{next: func() ([]byte, error) {
+		block, left, err := next()
+		if err == nil {
+			silence.Reset(scratchPatience)
+			received += int64(len(block))
+			report(received, received+left)
+		}
+		return block, err
+	}})
+}
+
+type blockReader struct {
+	next func() ([]byte, error)
+	rest []byte
+	err  error
+}
+
+func (r *blockReader) Read(p []byte) (int, error) {
+	for len(r.rest) == 0 && r.err == nil {
+		r.rest, r.err = r.next()
+	}
+	if len(r.rest) == 0 {
+		return 0, r.err
+	}
+	n := copy(p, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
 }

@@ -6,16 +6,13 @@ import (
 	"errors"
 	"io"
 	"os"
-	"slices"
 	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -30,16 +27,9 @@ const scratchPatience = time.Minute
 // snapshotTimeout is for a large database. A member that sends nothing is noticed earlier.
 const snapshotTimeout = 2 * time.Hour
 
-// ReadDatabase receives a member's snapshot into a temporary file, and checks it as etcddb.Database.Check does.
+// ReadDatabase receives a member's snapshot into a temporary file, and checks it as etcddb.Database.Check does. It is for
+// a reader of the values; see also Examine.
 func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(etcddb.Row) error) (etcddb.Report, error) {
-	return c.readDatabase(ctx, m, func(done, total int64) {
-		if total >= progress.Large {
-			c.say("reading the database of %s: %s of %s", m.Label(), size.Format(done), size.Format(total))
-		}
-	}, visit)
-}
-
-func (c Cluster) readDatabase(ctx context.Context, m world.Member, report Progress, visit func(etcddb.Row) error) (etcddb.Report, error) {
 	f, err := keyset.CreateScratch()
 	if err != nil {
 		return etcddb.Report{}, engine.Tag(err, ErrNoRoom)
@@ -50,7 +40,7 @@ func (c Cluster) readDatabase(ctx context.Context, m world.Member, report Progre
 	}
 	var received int64
 	err = c.Send(ctx, m.Endpoint, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
-		received, err = ReceiveScratch(c.AddLogin(ctx, cc), cc, m.Quota, f, report)
+		received, err = ReceiveScratch(c.AddLogin(ctx, cc), cc, m.Quota, f, c.reportReading(m))
 		return err
 	})
 	if err != nil {
@@ -60,8 +50,8 @@ func (c Cluster) readDatabase(ctx context.Context, m world.Member, report Progre
 	if err != nil {
 		return etcddb.Report{}, err
 	}
-	if sums.Stated == "" || sums.Pages != sums.Stated { // that says nothing about the member's data
-		return etcddb.Report{}, errors.New("the snapshot was damaged during the transfer")
+	if sums.Stated == "" || sums.Pages != sums.Stated {
+		return etcddb.Report{}, etcddb.ErrTransfer
 	}
 	db, err := etcddb.Open(f, received, "the snapshot")
 	if err != nil {
@@ -86,42 +76,28 @@ func receiveInto(ctx context.Context, p Permit, cc *grpc.ClientConn, f *os.File,
 	if err := f.Truncate(0); err != nil {
 		return 0, err
 	}
-	room := measureRoom(f)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	silence := time.AfterFunc(scratchPatience, cancel)
-	defer silence.Stop()
-	next, err := p.Open(ctx, cc)
-	if err != nil {
-		return 0, err
-	}
-	for {
-		block, left, err := next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return received, nil
-		case err != nil:
-			return 0, err
-		case received+int64(len(block))+left > room:
-			return 0, ErrNoRoom
+	room, total := measureRoom(f), int64(0)
+	err = p.Read(ctx, cc, func(done, all int64) {
+		total = all
+		report(done, all)
+	}, func(snapshot io.Reader) error {
+		out := io.NewOffsetWriter(f, 0)
+		if received, err = io.CopyN(out, snapshot, 1); err != nil { // the first block says how long the snapshot is
+			return err
 		}
-		silence.Reset(scratchPatience)
-		if _, err := f.WriteAt(block, received); err != nil {
-			return 0, err
+		if total > room {
+			return ErrNoRoom
 		}
-		received += int64(len(block))
-		report(received, received+left)
-	}
+		rest, err := io.Copy(out, snapshot)
+		received += rest
+		return err
+	})
+	return received, err
 }
 
-// hasScratchRoom reports whether the snapshot of each member would fit into a temporary file.
-func hasScratchRoom(members []world.Member) bool {
+func canCreateScratch() bool {
 	f, err := keyset.CreateScratch()
-	if err != nil {
-		return false
-	}
-	defer f.Close() // it is empty
-	return !slices.ContainsFunc(members, func(m world.Member) bool { return m.Size > measureRoom(f) })
+	return err == nil && f.Close() == nil
 }
 
 // measureRoom returns half of the free space beside a file.

@@ -43,10 +43,19 @@ const (
 
 // Compare compares a suspect member with the member whose data would replace the suspect's. Clients may write meanwhile.
 func Compare(ctx context.Context, suspect, kept Member) Difference {
+	members := [2]Member{suspect, kept}
+	return compareParts(ctx, members, func(context.Context, bool) ([2]Member, error) { return members, nil })
+}
+
+// compareParts is Compare. narrow returns the members without keys that are known to be equal, at their revisions.
+func compareParts(ctx context.Context, members [2]Member, narrow func(ctx context.Context, isFirstTry bool) ([2]Member, error)) Difference {
 	const lastTry = 3
 	for try := 1; ; try++ {
-		c := comparison{members: [2]Member{suspect, kept}, byName: map[[sha256.Size]byte]*key{}}
-		err := c.run(ctx)
+		c := comparison{members: members, byName: map[[sha256.Size]byte]*key{}}
+		var err error
+		if c.narrowed, err = narrow(ctx, try == 1); err == nil {
+			err = c.run(ctx)
+		}
 		switch {
 		case err == nil:
 			return c.found
@@ -72,8 +81,9 @@ const (
 // comparison is the state of one attempt.
 type comparison struct {
 	members   [2]Member
-	revisions [2]int64 // at which the keys are compared
-	oldest    int64    // the revision at which the history of both members begins
+	narrowed  [2]Member // see compareParts
+	revisions [2]int64  // at which the keys are compared
+	oldest    int64     // the revision at which the history of both members begins
 	starts    [2]start
 	keys      []*key // that differ, sorted by name
 	byName    map[[sha256.Size]byte]*key
@@ -82,7 +92,7 @@ type comparison struct {
 
 func (c *comparison) run(ctx context.Context) (err error) {
 	for side, m := range c.members {
-		c.revisions[side], err = m.ReadRevision(ctx)
+		c.revisions[side], err = c.narrowed[side].ReadRevision(ctx)
 		if err != nil {
 			return err
 		}
@@ -136,7 +146,7 @@ func (c *comparison) findDifferentKeys(ctx context.Context) error {
 // readSums yields the keys of a member, each with the checksum of its content in place of its value.
 func (c *comparison) readSums(ctx context.Context, side int) iter.Seq2[keyset.Key, error] {
 	return keyset.Stream(func(yield func(keyset.Key) bool) error {
-		for kv, err := range c.members[side].ReadKeys(ctx, c.revisions[side]) {
+		for kv, err := range c.narrowed[side].ReadKeys(ctx, c.revisions[side]) {
 			if err != nil {
 				return err
 			}

@@ -2,22 +2,45 @@ package keydiff
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 )
 
-// CompareMembers is Compare for two members that have answered a survey.
+// CompareMembers is Compare for two members that have answered a survey. It reads only the keys of the parts in which
+// their digests differ.
 func CompareMembers(ctx context.Context, c heavy.Cluster, suspect, kept world.Member) Difference {
-	for _, m := range []world.Member{suspect, kept} {
-		if err := c.CheckRows(ctx, m); err != nil {
-			return explainUnread(ctx, err)
+	whole := [2]Member{live{c, suspect}, live{c, kept}}
+	return compareParts(ctx, whole, func(ctx context.Context, isFirstTry bool) ([2]Member, error) {
+		digests, err := c.DigestPair(ctx, [2]world.Member{suspect, kept}, isFirstTry)
+		switch {
+		case errors.Is(err, conn.ErrNotPermitted):
+			return whole, nil
+		case err != nil:
+			return whole, err
 		}
-	}
-	return CompareUnchecked(ctx, c, suspect, kept)
+		ranges := etcddb.ListDifferences(digests[0], digests[1])
+		return [2]Member{parts{live{c, suspect}, digests[0].Revision, ranges}, parts{live{c, kept}, digests[1].Revision, ranges}}, nil
+	})
+}
+
+// parts is a member with only some ranges of its keys.
+type parts struct {
+	live
+	revision int64
+	ranges   []etcddb.KeyRange
+}
+
+func (m parts) ReadRevision(context.Context) (int64, error) { return m.revision, nil }
+
+func (m parts) ReadKeys(ctx context.Context, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
+	return m.cluster.ReadRanges(ctx, m.member, revision, m.ranges)
 }
 
 // CompareUnchecked is CompareMembers without snapshots. A damaged row would crash a member, so it is only for members

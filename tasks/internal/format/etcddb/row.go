@@ -35,6 +35,8 @@ func RevisionOf(name []byte) int64 {
 	return int64(binary.BigEndian.Uint64(name))
 }
 
+func isRowName(name []byte) bool { return len(name) >= nameLength && name[8] == '_' }
+
 // IsDeletion reports whether a row with this name deletes its key.
 func IsDeletion(name []byte) bool { return len(name) == nameLength+1 && name[nameLength] == 't' }
 
@@ -52,7 +54,7 @@ type Row struct {
 
 // parseRow reads a row whose entry is at the offset at.
 func parseRow(name, entry []byte, at int64) (r Row, err error) {
-	if len(name) < nameLength || name[8] != '_' {
+	if !isRowName(name) {
 		return r, fmt.Errorf("%.40q is not a revision", name)
 	}
 	r.Revision, r.Deleted, r.Entry = RevisionOf(name), IsDeletion(name), entry

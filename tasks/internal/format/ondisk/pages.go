@@ -54,7 +54,7 @@ func OpenTree(file io.ReaderAt, largest int64) (Tree, error) {
 		t.order = binary.BigEndian
 	}
 	invalid := "the database is damaged: neither of its meta pages is valid"
-	if t.pageSize = int64(t.order.Uint32(raw[header+8:])); t.order.Uint32(raw[header:]) != Magic || t.pageSize < Block || t.pageSize > 1<<16 || t.pageSize%Block != 0 {
+	if t.pageSize = int64(t.order.Uint32(raw[header+8:])); t.order.Uint32(raw[header:]) != Magic || t.pageSize < Block || t.pageSize > largestPageSize || t.pageSize%Block != 0 {
 		t.pageSize, invalid = int64(os.Getpagesize()), "this is not an etcd database"
 	}
 	if t.pageSize != Block {
@@ -151,22 +151,46 @@ func (w *walk) visitPage(id uint64, depth int) (more bool, err error) {
 	if id < 2 || id > 1<<40 || depth > maxDepth {
 		return false, ErrMoved
 	}
-	var page []byte
-	at := int64(id) * w.pageSize
-	for size := w.pageSize; size > int64(len(page)); size = w.pageSize * (1 + int64(w.order.Uint32(page[12:]))) {
+	page, err := w.readWholePage(id)
+	if err != nil {
+		return false, err
+	}
+	w.unread -= w.measurePage(page)
+	if w.unread < 0 {
+		return false, ErrMoved
+	}
+	return w.visitElements(page, int64(id)*w.pageSize, depth)
+}
+
+// measurePage returns the bytes of a page with those that follow it.
+func (t Tree) measurePage(page []byte) int64 {
+	return t.pageSize * (1 + int64(t.order.Uint32(page[12:])))
+}
+
+func (w *walk) readWholePage(id uint64) (page []byte, err error) {
+	if c, isCondensed := w.file.(*Condensed); isCondensed {
+		return c.readPage(id)
+	}
+	for size := w.pageSize; size > int64(len(page)); size = w.measurePage(page) {
 		if size > min(w.largest, w.unread) {
-			return false, ErrMoved
+			return nil, ErrMoved
 		}
-		page, err = w.readPage(at, size)
+		page, err = w.readPage(int64(id)*w.pageSize, size)
 		switch {
 		case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), err == nil && w.order.Uint64(page) != id:
-			return false, ErrMoved
+			return nil, ErrMoved
 		case err != nil:
-			return false, err
+			return nil, err
 		}
 	}
-	w.unread -= int64(len(page))
-	return w.visitElements(page, at, depth)
+	return page, nil
+}
+
+// locateElement returns where the key and the value of a leaf's element begin, and where the value ends, counted from e.
+func (t Tree) locateElement(e []byte) (key, value, end uint64) {
+	key = uint64(t.order.Uint32(e[4:]))
+	value = key + uint64(t.order.Uint32(e[8:]))
+	return key, value, value + uint64(t.order.Uint32(e[12:]))
 }
 
 func (w *walk) visitElements(page []byte, at int64, depth int) (more bool, err error) {
@@ -192,9 +216,7 @@ func (w *walk) visitElements(page []byte, at int64, depth int) (more bool, err e
 			more, err = w.visitPage(w.order.Uint64(e[8:]), depth+1)
 			continue
 		}
-		key := uint64(w.order.Uint32(e[4:]))
-		value := key + uint64(w.order.Uint32(e[8:]))
-		end := value + uint64(w.order.Uint32(e[12:]))
+		key, value, end := w.locateElement(e)
 		if end > uint64(len(e)) {
 			return false, ErrMoved
 		}

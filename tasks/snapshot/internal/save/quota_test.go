@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -58,7 +59,7 @@ func TestSaveNearQuota(t *testing.T) {
 		c, err := snaptest.Dialer(ctx, addr)
 		return narrowConn{c}, err
 	}
-	q := saveRequest{Source: source{Endpoint: s.Client}, Path: filepath.Join(t.TempDir(), "backup.db"), Run: snaptest.RunID}
+	q := saveRequest{Source: direct.Source{Endpoint: s.Client}, Path: filepath.Join(t.TempDir(), "backup.db"), Run: snaptest.RunID}
 
 	_, err := saveSnapshot(snaptest.Within(t, 2*time.Minute), "", q, dial, func(int64, int64) {}, readPages)
 	if !errors.Is(err, heavy.ErrQuota) || !strings.Contains(err.Error(), "free-space") {

@@ -17,6 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
@@ -29,7 +30,7 @@ import (
 
 // saveRequest is the request of the verb snapshot-save. The answer is the Record.
 type saveRequest struct {
-	Source    source          `json:"source"`
+	Source    direct.Source   `json:"source"`
 	Path      string          `json:"path"`
 	Run       string          `json:"run"`
 	V2Keys    int             `json:"v2_keys,omitempty"` // for the record
@@ -66,16 +67,16 @@ func readPagesApart(ctx context.Context, q pagesRequest) (c dbfile.Contents, err
 func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial func(ctx context.Context, addr string) (net.Conn, error),
 	progress func(done, total int64), check func(context.Context, pagesRequest) (dbfile.Contents, error),
 ) (r snaprecord.Record, err error) {
-	c, err := q.Source.connect(ctx, dial)
+	c, err := q.Source.Connect(ctx, dial)
 	if err != nil {
-		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, q.Source.explainNoLeader(ctx, dial, explainRefusal(err)))
+		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, q.Source.ExplainNoLeader(ctx, dial, direct.ExplainRefusal(err)))
 	}
 	defer c.Close()
-	asked, cancel := context.WithTimeout(ctx, loginTimeout)
+	asked, cancel := context.WithTimeout(ctx, direct.LoginTimeout)
 	defer cancel()
-	st, err := q.Source.readStatus(asked, c)
+	st, err := q.Source.ReadStatus(asked, c)
 	if err != nil {
-		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, explainRefusal(err))
+		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, direct.ExplainRefusal(err))
 	}
 	r = snaprecord.Record{
 		Format: snaprecord.Format, Run: q.Run, Path: q.Path, Endpoint: q.Source.Endpoint, Server: st.Version, TakenAt: time.Now().UTC(),
@@ -86,9 +87,9 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 	t := transfer{saveRequest: q, client: c, file: part, progress: progress, size: st.DbSize}
 	t.needsRelay = heavy.NeedsRelay(q.Source.Endpoint, (*pb.StatusResponse)(st), q.Quota)
 	if r.Contents, err = t.receiveFastest(ctx); err != nil {
-		err = explainRefusal(err)
-		if isLoginRefused(err) {
-			err = q.Source.explainNoLeader(ctx, dial, err)
+		err = direct.ExplainRefusal(err)
+		if direct.IsLoginRefused(err) {
+			err = q.Source.ExplainNoLeader(ctx, dial, err)
 		}
 		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/status"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/localdisk"
@@ -103,7 +104,7 @@ func (t transfer) openRelay(ctx context.Context, p heavy.Permit) (heavy.Stream, 
 func (t transfer) isFar(ctx context.Context) bool {
 	for range 3 {
 		begun := time.Now()
-		asked, cancel := context.WithTimeout(ctx, loginTimeout)
+		asked, cancel := context.WithTimeout(ctx, direct.LoginTimeout)
 		_, err := pb.NewMaintenanceClient(t.client.ActiveConnection()).Status(asked, &pb.StatusRequest{})
 		cancel()
 		if err != nil || time.Since(begun) < farLine {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
 )
 
@@ -46,7 +47,7 @@ func TestSaveOverSlowLine(t *testing.T) {
 				c, err := snaptest.Dialer(ctx, addr)
 				return slowConn{c, &read}, err
 			}
-			q := saveRequest{Source: source{Endpoint: c.Endpoints()[0]}, Path: filepath.Join(dir, "backup.db"), Run: "run", LineTrial: time.Nanosecond}
+			q := saveRequest{Source: direct.Source{Endpoint: c.Endpoints()[0]}, Path: filepath.Join(dir, "backup.db"), Run: "run", LineTrial: time.Nanosecond}
 			r, err := saveSnapshot(snaptest.Within(t, time.Minute), "", q, dial, func(int64, int64) {}, readPages)
 			if err != nil || r.TotalKeys != 20 || (read.Load() < r.Size) != compresses {
 				t.Errorf("got %d keys and %d bytes for %d on the line, %v", r.TotalKeys, r.Size, read.Load(), err)

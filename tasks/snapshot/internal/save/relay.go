@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/route"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -31,10 +32,10 @@ import (
 
 // relayRequest is the request of the verb snapshot-relay. All of it is secret.
 type relayRequest struct {
-	Source   source `json:"source"`
-	Address  string `json:"address"`
-	Greeting string `json:"greeting"`
-	Ticket   string `json:"ticket"`
+	Source   direct.Source `json:"source"`
+	Address  string        `json:"address"`
+	Greeting string        `json:"greeting"`
+	Ticket   string        `json:"ticket"`
 	relayOrder
 }
 
@@ -97,7 +98,7 @@ func relayThroughHost(l engine.Look, endpoint, clusterID string) func(context.Co
 		}
 		onHost := l
 		onHost.Host = host
-		from, err := sourceOf(ctx, onHost, endpoint)
+		from, err := direct.Of(ctx, onHost, endpoint)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +137,7 @@ func connectForRelay(ctx context.Context, l engine.Look, endpoint string) (conn.
 }
 
 // startRelay starts a relay, which ends with ctx, and connects to it.
-func startRelay(ctx context.Context, host conn.Reader, tool *onhost.Tool, from source, order relayOrder) (heavy.Stream, error) {
+func startRelay(ctx context.Context, host conn.Reader, tool *onhost.Tool, from direct.Source, order relayOrder) (heavy.Stream, error) {
 	if err := tool.Hold(ctx, host); err != nil {
 		return nil, err
 	}

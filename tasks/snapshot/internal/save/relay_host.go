@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"google.golang.org/grpc"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
@@ -25,26 +26,26 @@ func relayOnHost(ctx context.Context, root onhost.Root, q relayRequest) (done st
 		return done, err
 	}
 	defer line.Close()
-	if err := q.Source.readFiles(root); err != nil {
+	if err := q.Source.ReadFiles(root); err != nil {
 		return done, err
 	}
-	c, err := q.Source.connect(ctx, q.Source.dialFromHost)
+	c, err := q.Source.Connect(ctx, q.Source.DialFromHost)
 	if err != nil {
-		return done, explainRefusal(err)
+		return done, direct.ExplainRefusal(err)
 	}
 	defer c.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if q.StoresFirst {
-		return done, explainRefusal(storeAndSend(ctx, c.ActiveConnection(), q.Quota, line))
+		return done, direct.ExplainRefusal(storeAndSend(ctx, c.ActiveConnection(), q.Quota, line))
 	}
 	next, err := q.Permit.Open(ctx, c.ActiveConnection())
 	if err != nil {
-		return done, explainRefusal(err)
+		return done, direct.ExplainRefusal(err)
 	}
 	first, left, err := next()
 	if err != nil {
-		return done, explainRefusal(err)
+		return done, direct.ExplainRefusal(err)
 	}
 	size := int64(len(first)) + left + etcddb.SumSize // etcd does not count the checksum
 	return done, sendPacked(line, size, func(packed io.Writer) error {

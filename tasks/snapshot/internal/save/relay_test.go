@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -79,9 +80,9 @@ func TestSaveThroughRelay(t *testing.T) {
 		cannotOpen bool
 	}{"relayed": {}, "the line breaks": {limit: 1000}, "no relay": {cannotOpen: true}} {
 		t.Run(name, func(t *testing.T) {
-			var relayed, direct atomic.Int64
-			direct.Store(1 << 20) // slowConn is fast from here on
-			q := saveRequest{Source: source{Endpoint: s.Client}, Path: filepath.Join(t.TempDir(), "backup.db"), Run: snaptest.RunID}
+			var relayed, unrelayed atomic.Int64
+			unrelayed.Store(1 << 20) // slowConn is fast from here on
+			q := saveRequest{Source: direct.Source{Endpoint: s.Client}, Path: filepath.Join(t.TempDir(), "backup.db"), Run: snaptest.RunID}
 			q.Relay = func(ctx context.Context, order relayOrder) (heavy.Stream, error) {
 				host := relayHost{snaptest.Here(t), &relayed, test.limit, t}
 				tool, err := onhost.Find(ctx, host)
@@ -92,12 +93,12 @@ func TestSaveThroughRelay(t *testing.T) {
 			}
 			dial := func(ctx context.Context, addr string) (net.Conn, error) {
 				c, err := snaptest.Dialer(ctx, addr)
-				return farConn{slowConn{c, &direct}}, err
+				return farConn{slowConn{c, &unrelayed}}, err
 			}
 			r, err := saveSnapshot(snaptest.Within(t, 2*time.Minute), "", q, dial, func(int64, int64) {}, readPages)
-			isCompressed := relayed.Load()+direct.Load() < r.Size/10
+			isCompressed := relayed.Load()+unrelayed.Load() < r.Size/10
 			if err != nil || r.TotalKeys != keys || isCompressed != (name == "relayed") || (relayed.Load() == 0) != test.cannotOpen {
-				t.Errorf("got %d keys and %d bytes, of which %d relayed and %d directly, %v", r.TotalKeys, r.Size, relayed.Load(), direct.Load(), err)
+				t.Errorf("got %d keys and %d bytes, of which %d relayed and %d directly, %v", r.TotalKeys, r.Size, relayed.Load(), unrelayed.Load(), err)
 			}
 		})
 	}

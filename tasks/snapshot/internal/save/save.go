@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
@@ -130,7 +131,7 @@ func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, e
 		err = s.findMembers(ctx, a.chooseWay(l), a)
 		s.notePlanWarning(l)
 		if err == nil && l.Host != nil {
-			_, err = findFilesOnHost(ctx, l)
+			_, err = direct.FindFilesOnHost(ctx, l)
 		}
 	}
 	return s, err

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
@@ -30,7 +31,7 @@ type memberToSave struct {
 	Kind     string `json:"kind"` // "follower", "leader" or "learner"
 
 	size      int64  // of its database, in bytes; zero if it is not known
-	clusterID string // see source.ClusterID
+	clusterID string // see direct.Source.ClusterID
 	// surveyed has this member, or all that its endpoint may lead to.
 	surveyed []world.Member
 }
@@ -139,7 +140,7 @@ func isFileError(err error) bool {
 func saveFirst(ctx context.Context, l engine.Look, a saveArgs, s saveState, save func(context.Context, saveRequest) (snaprecord.Record, error)) (r snaprecord.Record, err error) {
 	members := s.Members
 	for i, m := range members {
-		from, serr := sourceOf(ctx, l, m.Endpoint)
+		from, serr := direct.Of(ctx, l, m.Endpoint)
 		if serr != nil {
 			return r, engine.Definite(serr)
 		}

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
 )
@@ -26,7 +27,7 @@ func TestSaveCut(t *testing.T) {
 	s := snaptest.Start(t, t.TempDir(), nil)
 	s.Fill(t, 400)
 	dir := t.TempDir()
-	q := saveRequest{Source: source{Endpoint: s.Client}, Path: filepath.Join(dir, "backup.db"), Run: snaptest.RunID}
+	q := saveRequest{Source: direct.Source{Endpoint: s.Client}, Path: filepath.Join(dir, "backup.db"), Run: snaptest.RunID}
 	for limit := int64(1000); ; limit *= 2 {
 		var left atomic.Int64
 		left.Store(limit)
@@ -120,7 +121,7 @@ func TestWhatComesAlong(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "backup.db")
 	save1 := func(user, password string) (snaprecord.Record, error) {
-		q := saveRequest{Source: source{Endpoint: s.Client, Username: user, Password: password}, Path: path, Run: "run"}
+		q := saveRequest{Source: direct.Source{Endpoint: s.Client, Username: user, Password: password}, Path: path, Run: "run"}
 		return saveSnapshot(snaptest.Within(t, 30*time.Second), "", q, snaptest.Dialer, func(int64, int64) {}, readPages)
 	}
 	for user, password := range map[string]string{"": "", "guest": "guest", "root": "wrong"} {

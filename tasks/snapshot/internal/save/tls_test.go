@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
 )
 
@@ -39,7 +40,7 @@ func TestSaveTLS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from, err := sourceOf(t.Context(), engine.Look{Cluster: engine.Cluster{TLS: c.files}}, s.Client)
+			from, err := direct.Of(t.Context(), engine.Look{Cluster: engine.Cluster{TLS: c.files}}, s.Client)
 			if err == nil {
 				q := saveRequest{Source: from, Path: filepath.Join(t.TempDir(), "backup.db"), Run: "run"}
 				_, err = saveSnapshot(snaptest.Within(t, time.Minute), "", q, snaptest.Dialer, func(int64, int64) {}, readPages)

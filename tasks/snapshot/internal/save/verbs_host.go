@@ -4,7 +4,6 @@ package save
 
 import (
 	"context"
-	"net"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
@@ -22,28 +21,13 @@ func Verbs() []onhost.Verb {
 
 // saveOnHost saves a snapshot on the host that this process runs on.
 func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (snaprecord.Record, error) {
-	if err := q.Source.readFiles(root); err != nil {
+	if err := q.Source.ReadFiles(root); err != nil {
 		return snaprecord.Record{}, err
 	}
 	if err := q.Workplace.Enter(); err != nil {
 		return snaprecord.Record{}, err
 	}
-	return saveSnapshot(ctx, root, q, q.Source.dialFromHost, func(int64, int64) {}, readPages)
-}
-
-// dialFromHost also tries loopback for one of the host's own addresses, since the member may listen only there.
-func (s source) dialFromHost(ctx context.Context, addr string) (net.Conn, error) {
-	var d net.Dialer
-	if s.Address != "" {
-		return d.DialContext(ctx, "tcp", s.Address)
-	}
-	conn, err := d.DialContext(ctx, "tcp", addr)
-	if host, port, serr := net.SplitHostPort(addr); err != nil && serr == nil && isOwnAddress(host) {
-		if conn, lerr := d.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", port)); lerr == nil {
-			return conn, nil
-		}
-	}
-	return conn, err
+	return saveSnapshot(ctx, root, q, q.Source.DialFromHost, func(int64, int64) {}, readPages)
 }
 
 // readPages reads all pages of a database. A member whose own database is damaged sends a

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/direct"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
@@ -84,7 +85,7 @@ func TestVersions(t *testing.T) {
 			hash, revision := hashKV(t, c)
 
 			path := filepath.Join(dir, "backup.db")
-			q := saveRequest{Source: source{Endpoint: c.Endpoints()[0]}, Path: path, Run: "run"}
+			q := saveRequest{Source: direct.Source{Endpoint: c.Endpoints()[0]}, Path: path, Run: "run"}
 			var seen int64
 			r, err := saveSnapshot(snaptest.Within(t, time.Minute), "", q, snaptest.Dialer, func(done, _ int64) { seen = done }, readPages)
 			if err != nil {

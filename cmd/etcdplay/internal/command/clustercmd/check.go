@@ -180,7 +180,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
-		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
+		Hash: f.hash, IsUrgent: f.isUrgent, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
 		SkipData: f.watch, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
 		RenewalVars: t.renewalVars, TrialTime: t.trialTime, SampleTime: t.sampleTime, ShowSampling: t.showSampling,
 		Outsider: t.outsider, Repetition: t.repetition, PlansFollow: f.plansFollow, ReadNotes: t.readNotes,

@@ -121,6 +121,11 @@ func (r *repairCommand) Check() (check.Report, error) {
 	}
 	defer t.close()
 	t.renewalVars, r.cluster = r.renewalVars, t.label
+	report, err := checkPatiently(in.Ctx, r.ui, f, t)
+	if err != nil || len(report.Faults()) > 0 || !report.LacksComparison() {
+		return report, err
+	}
+	f.isUrgent = false // only the comparison can show that there is nothing to repair
 	return checkPatiently(in.Ctx, r.ui, f, t)
 }
 

@@ -1,4 +1,6 @@
-package save
+// Package direct makes a connection of its own to one member, on this machine or in a process on a host. It is for
+// snapshots, whose data should not wait behind other requests, nor leave their host. It must not know what is requested.
+package direct
 
 import (
 	"bytes"
@@ -23,15 +25,15 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/route"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
-// source is the member to take a snapshot of, with the credentials to use. It has secrets,
+// Source is the member to take a snapshot of, with the credentials to use. It has secrets,
 // so it is sent to the host over stdin, never as an argument.
-type source struct {
+type Source struct {
 	Endpoint string `json:"endpoint"`
 	CA       []byte `json:"ca,omitempty"` // PEM, as the next two
 	Cert     []byte `json:"cert,omitempty"`
@@ -52,16 +54,16 @@ type source struct {
 	hosts *clientcert.Hosts // they sign for this machine; nil unless they have the certificate
 }
 
-// sourceOf reads the credentials that the inventory names.
-func sourceOf(ctx context.Context, l engine.Look, endpoint string) (s source, err error) {
-	s = source{Endpoint: endpoint, Username: l.Cluster.Auth.Username, ServerName: l.Cluster.TLS.ServerName}
-	if s.Password, err = etcd.Password(l.Cluster.Auth); err != nil {
+// Of reads the credentials that the inventory names.
+func Of(ctx context.Context, l engine.Look, endpoint string) (s Source, err error) {
+	s = Source{Endpoint: endpoint, Username: l.Cluster.Auth.Username, ServerName: l.Cluster.TLS.ServerName}
+	if s.Password, err = credential.Password(l.Cluster.Auth); err != nil {
 		return s, err
 	}
 	if l.Host == nil {
 		s.hosts = clientcert.Of(l)
 		s.hosts.Wait(ctx)
-	} else if found, err := findFilesOnHost(ctx, l); err != nil {
+	} else if found, err := FindFilesOnHost(ctx, l); err != nil {
 		return s, err
 	} else {
 		s.Files, s.Automatic = found.Files, found.Automatic
@@ -78,16 +80,16 @@ func sourceOf(ctx context.Context, l engine.Look, endpoint string) (s source, er
 		if f.path == "" {
 			continue
 		}
-		if *f.to, err = etcd.ReadCredential(f.arg, f.path); err != nil {
+		if *f.to, err = credential.Read(f.arg, f.path); err != nil {
 			return s, fmt.Errorf("client certificates: %w", err)
 		}
 	}
 	return s, nil
 }
 
-// findFilesOnHost returns the files with which the task's host logs in to etcd; none unless the inventory says
+// FindFilesOnHost returns the files with which the task's host logs in to etcd; none unless the inventory says
 // that they are on the hosts.
-func findFilesOnHost(ctx context.Context, l engine.Look) (clientcert.Found, error) {
+func FindFilesOnHost(ctx context.Context, l engine.Look) (clientcert.Found, error) {
 	hosts := clientcert.Of(l)
 	if hosts == nil {
 		return clientcert.Found{}, nil
@@ -99,8 +101,8 @@ func findFilesOnHost(ctx context.Context, l engine.Look) (clientcert.Found, erro
 	return found, nil
 }
 
-// readFiles reads Files, on the host that has them.
-func (s *source) readFiles(root onhost.Root) (err error) {
+// ReadFiles reads Files, on the host that has them.
+func (s *Source) ReadFiles(root onhost.Root) (err error) {
 	for to, file := range map[*[]byte]string{&s.CA: s.Files.CAFile, &s.Cert: s.Files.CertFile, &s.Key: s.Files.KeyFile} {
 		if file == "" {
 			continue
@@ -113,7 +115,7 @@ func (s *source) readFiles(root onhost.Root) (err error) {
 }
 
 // tlsConfig returns the client's TLS configuration for the member at a name or an address; nil for plain HTTP.
-func (s source) tlsConfig(ctx context.Context, member string) (*tls.Config, error) {
+func (s Source) tlsConfig(ctx context.Context, member string) (*tls.Config, error) {
 	if !strings.HasPrefix(s.Endpoint, "https:") {
 		return nil, nil
 	}
@@ -145,8 +147,8 @@ func (s source) tlsConfig(ctx context.Context, member string) (*tls.Config, erro
 	return c, nil
 }
 
-// loginTimeout limits the login and the first answer of the member.
-const loginTimeout = 10 * time.Second
+// LoginTimeout limits the login and the first answer of the member.
+const LoginTimeout = 10 * time.Second
 
 // flowWindow is how many bytes of a snapshot may be in flight: enough to use a connection of
 // 100 MB/s with a round trip of 80 ms fully.
@@ -156,7 +158,8 @@ const flowWindow = 8 << 20
 // long it has for that. A machine that has lost its power closes no connection.
 const keepalive = 15 * time.Second
 
-func (s source) connect(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error)) (*clientv3.Client, error) {
+// Connect logs in to the member.
+func (s Source) Connect(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error)) (*clientv3.Client, error) {
 	u, err := url.Parse(s.Endpoint)
 	if err != nil {
 		return nil, err
@@ -169,7 +172,7 @@ func (s source) connect(ctx context.Context, dial func(ctx context.Context, addr
 		return nil, err
 	}
 	return clientv3.New(clientv3.Config{
-		Endpoints: []string{s.Endpoint}, Context: ctx, DialTimeout: loginTimeout, TLS: config,
+		Endpoints: []string{s.Endpoint}, Context: ctx, DialTimeout: LoginTimeout, TLS: config,
 		Username: s.Username, Password: s.Password, Logger: zap.NewNop(), MaxUnaryRetries: 1,
 		DialKeepAliveTime: keepalive, DialKeepAliveTimeout: keepalive,
 		DialOptions: append(binding.To(s.ClusterID).DialOptions(s.Endpoint, dial),
@@ -179,9 +182,9 @@ func (s source) connect(ctx context.Context, dial func(ctx context.Context, addr
 	})
 }
 
-// readStatus asks over the client's own connection, which the answer verifies for the snapshot. clientv3's Status would
+// ReadStatus asks over the client's own connection, which the answer verifies for the snapshot. clientv3's Status would
 // open another connection.
-func (s source) readStatus(ctx context.Context, c *clientv3.Client) (*clientv3.StatusResponse, error) {
+func (s Source) ReadStatus(ctx context.Context, c *clientv3.Client) (*clientv3.StatusResponse, error) {
 	remote := clientv3.RetryMaintenanceClient(c, c.ActiveConnection())
 	return clientv3.NewMaintenanceFromMaintenanceClient(remote, c).Status(ctx, s.Endpoint)
 }
@@ -189,7 +192,7 @@ func (s source) readStatus(ctx context.Context, c *clientv3.Client) (*clientv3.S
 // testConnection returns the reason why a connection fails. gRPC would retry until it times
 // out, and not report the reason.
 func testConnection(ctx context.Context, u *url.URL, config *tls.Config, dial func(ctx context.Context, addr string) (net.Conn, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	ctx, cancel := context.WithTimeout(ctx, LoginTimeout)
 	defer cancel()
 	conn, err := dial(ctx, u.Host)
 	if err != nil {
@@ -204,6 +207,21 @@ func testConnection(ctx context.Context, u *url.URL, config *tls.Config, dial fu
 	return tls.Client(conn, named).HandshakeContext(ctx)
 }
 
+// DialFromHost also tries loopback for one of the host's own addresses, since the member may listen only there.
+func (s Source) DialFromHost(ctx context.Context, addr string) (net.Conn, error) {
+	var d net.Dialer
+	if s.Address != "" {
+		return d.DialContext(ctx, "tcp", s.Address)
+	}
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if host, port, serr := net.SplitHostPort(addr); err != nil && serr == nil && isOwnAddress(host) {
+		if conn, lerr := d.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", port)); lerr == nil {
+			return conn, nil
+		}
+	}
+	return conn, err
+}
+
 // isOwnAddress reports whether an address belongs to this machine.
 func isOwnAddress(host string) bool {
 	addrs, err := net.InterfaceAddrs()
@@ -213,10 +231,10 @@ func isOwnAddress(host string) bool {
 	})
 }
 
-// explainRefusal adds the remedy to an error of authentication.
-func explainRefusal(err error) error {
+// ExplainRefusal adds the remedy to an error of authentication.
+func ExplainRefusal(err error) error {
 	switch e := rpctypes.Error(err); {
-	case isLoginRefused(e):
+	case IsLoginRefused(e):
 		return fmt.Errorf("%w: authentication is enabled, and taking a snapshot requires a user with the role root. Set username, and password_env or password_file, of the cluster in the inventory", e)
 	case errors.Is(e, rpctypes.ErrAuthFailed):
 		return fmt.Errorf("%w: the inventory's user or password is wrong", e)
@@ -226,23 +244,23 @@ func explainRefusal(err error) error {
 	return err
 }
 
-// isLoginRefused reports whether a member requires a login, or one with more permissions.
-func isLoginRefused(err error) bool {
+// IsLoginRefused reports whether a member requires a login, or one with more permissions.
+func IsLoginRefused(err error) bool {
 	return errors.Is(err, rpctypes.ErrUserEmpty) || errors.Is(err, rpctypes.ErrPermissionDenied)
 }
 
-// explainNoLeader adds the remedy to err if its cause is that the member has no leader: a
+// ExplainNoLeader adds the remedy to err if its cause is that the member has no leader: a
 // login requires a quorum. It reads the leader without a login, which etcd allows.
-func (s source) explainNoLeader(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error), err error) error {
-	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+func (s Source) ExplainNoLeader(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error), err error) error {
+	ctx, cancel := context.WithTimeout(ctx, LoginTimeout)
 	defer cancel()
 	s.Username, s.Password = "", ""
-	c, oerr := s.connect(ctx, dial)
+	c, oerr := s.Connect(ctx, dial)
 	if oerr != nil {
 		return err
 	}
 	defer c.Close()
-	if st, serr := s.readStatus(ctx, c); serr != nil || st.Leader != 0 {
+	if st, serr := s.ReadStatus(ctx, c); serr != nil || st.Leader != 0 {
 		return err
 	}
 	return fmt.Errorf("cannot take a snapshot: authentication is enabled, but authenticating requires a quorum, which the cluster has lost (%w). "+
