@@ -27,7 +27,7 @@ type setup struct {
 	Rounds    int    // 0 for as many as each job has by default
 	MB        int    // size of the database
 	ClientsMB int    // the same in the part clients
-	OutageMB  int    // the same in the parts recover and from-backup
+	OutageMB  int    // the same in the parts compare, recover and from-backup
 	Jobs      string // names of that part's jobs, like Parts
 	Cache     string // its cacheState; empty for both
 	Logs      string // folder for the output of its commands; empty for none
@@ -54,6 +54,7 @@ var parts = []part{
 	{"restore", (*cluster).measureRestore},
 	{"random", (*cluster).measureRandom},
 	{"large", (*cluster).measureLarge},
+	{"compare", (*cluster).measureCompare},
 	{"recover", (*cluster).measureRecover},
 	{"from-backup", (*cluster).measureFromBackup},
 	{"save", (*cluster).measureSave},
@@ -70,7 +71,7 @@ func main() {
 	flag.IntVar(&s.Rounds, "rounds", 0, "rounds of each job; 0 for as many as it needs")
 	flag.IntVar(&s.MB, "mb", 500, "size of the database in `MB`; the part random takes two fifths of it, and large also ten times as much")
 	flag.IntVar(&s.ClientsMB, "clients-mb", 2200, "size of the database in the part clients, in `MB`")
-	flag.IntVar(&s.OutageMB, "outage-mb", 2000, "size of the database in the parts recover and from-backup, in `MB`")
+	flag.IntVar(&s.OutageMB, "outage-mb", 2000, "size of the database in the parts compare, recover and from-backup, in `MB`")
 	flag.StringVar(&s.Jobs, "job", "", "in the part clients, measure only these `JOBS`; the others keep their rows: "+strings.Join(listClientJobNames(), ", "))
 	flag.StringVar(&s.Cache, "cache", "", "in the part clients, measure only with the databases in this `STATE`: cached or evicted")
 	flag.StringVar(&s.Logs, "logs", "", "keep the output of commands in `FOLDER`; in the part clients with times, and with what clients noticed")

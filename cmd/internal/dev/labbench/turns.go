@@ -35,11 +35,12 @@ type round struct {
 // turns has etcdplay and a script do the same job by turns, each from the same state.
 type turns struct {
 	job
-	Args         []string // of etcdplay
-	ScriptArgs   []string
-	Rounds       int
-	ScriptRounds int                         // at most Rounds
-	Before       func(context.Context) error // brings about the state
+	Args          []string // of etcdplay
+	ScriptArgs    []string
+	Rounds        int
+	ScriptRounds  int                         // at most Rounds
+	Before        func(context.Context) error // brings about the state
+	MayFindFaults bool                        // the exit code 1 is a result
 	// Fault, if not nil, lasts for one round. It begins after the hosts were compared, so it may cut them off.
 	Fault func(context.Context) (undo func() error, err error)
 	// Watch, if not nil, runs beside a round until its context ends. It adds to the round.
@@ -131,6 +132,9 @@ func (t turns) measure(ctx context.Context, c *cluster, s setup, argv []string) 
 	r.Seconds, r.Bytes = roundSeconds(time.Since(begun)), countBytes()-sent
 	stop()
 	<-watched
+	if t.MayFindFaults && cmd.ProcessState.ExitCode() == 1 {
+		err = nil
+	}
 	if err != nil {
 		said, rerr := os.ReadFile(log.Name())
 		return r, errors.Join(fmt.Errorf("%w: %s", err, bytes.TrimSpace(said)), rerr)
