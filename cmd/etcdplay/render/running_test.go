@@ -235,7 +235,7 @@ func TestFailureAfterChanges(t *testing.T) {
 	)
 	begun := phase(runs.PhaseStart, "phase.all", "all", "")
 	for want, before := range map[string][]runs.Event{
-		"Nothing else was changed. A resume":                                                     begun,
+		"Nothing else was changed. A resume":                                                                begun,
 		"The change that the run had completed before was not undone: task.one. A resume":                   slices.Concat(begun, change("task.one", "all")),
 		"The 2 changes that the run had completed before were not undone: task.one, task.program. A resume": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
 	} {

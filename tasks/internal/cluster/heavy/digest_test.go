@@ -71,8 +71,10 @@ func (tw *twins) write(count int) {
 	for range count {
 		key, value := tw.drawKey(), strings.Repeat("v", tw.random.IntN([]int{2, 500, 300_000}[tw.random.IntN(3)]))
 		ops := [][]clientv3.Op{
-			{clientv3.OpPut(key, value)}, {clientv3.OpPut(key, value), clientv3.OpPut(key+"/b", "")},
-			{clientv3.OpDelete(key)}, {clientv3.OpDelete(key[:5], clientv3.WithPrefix())},
+			{clientv3.OpPut(key, value)},
+			{clientv3.OpPut(key, value), clientv3.OpPut(key+"/b", "")},
+			{clientv3.OpDelete(key)},
+			{clientv3.OpDelete(key[:5], clientv3.WithPrefix())},
 		}[tw.random.IntN(4)]
 		tw.apply(0, ops...)
 		tw.apply(1, ops...)
