@@ -47,7 +47,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err := writeObject(ctx, h.Look, w, file, r); err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
-	r.addComparisons(ctx, h, p, a.AcceptLoss)
+	r.addComparisons(ctx, h, p, a)
 	r.Seconds, r.Stored = time.Since(h.Began).Seconds(), time.Now().UTC()
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {

@@ -28,12 +28,12 @@ func checkAcceptance(a storeArgs) error {
 const breaksTimeout = time.Minute
 
 // addComparisons completes the record of a snapshot that is stored in a destination. It cannot fail.
-func (r *Record) addComparisons(ctx context.Context, h engine.Hands, p engine.BackupPlace, acceptLoss string) {
+func (r *Record) addComparisons(ctx context.Context, h engine.Hands, p engine.BackupPlace, a storeArgs) {
 	l := h.Look
 	listing, cancel := context.WithTimeout(ctx, breaksTimeout)
 	defer cancel()
 	place := readPlace(listing, l, p)
-	r.Breaks = findBreaks(ctx, l, place, *r, acceptLoss)
+	r.Breaks = findBreaks(ctx, l, place, *r, a.AcceptLoss)
 	comparing, end := context.WithCancel(ctx)
 	defer end()
 	go func() { // a run that is stopped still writes the record, and the next backup compares again
@@ -43,7 +43,7 @@ func (r *Record) addComparisons(ctx context.Context, h engine.Hands, p engine.Ba
 		case <-comparing.Done():
 		}
 	}()
-	r.Hashes = findHashes(comparing, l, place, *r)
+	r.Hashes = findHashes(comparing, l, place, *r, a.Snapshot)
 }
 
 // findBreaks returns the Breaks of a record that is being stored. Without them, a backup of an emptied cluster would hide

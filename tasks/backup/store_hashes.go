@@ -36,15 +36,16 @@ type runHashes struct {
 	check sources.HashCheck
 }
 
-// findHashes returns the Hashes of a record that is being stored in a destination. A failed comparison is only a warning.
-func findHashes(ctx context.Context, l engine.Look, place Contents, r Record) sources.HashCheck {
+// findHashes returns the Hashes of a record that is being stored in a destination. snapshot is the path of its plain file.
+// A failed comparison is only a warning.
+func findHashes(ctx context.Context, l engine.Look, place Contents, r Record, snapshot string) sources.HashCheck {
 	known := MergeHashChecks(place.Backups, r.ClusterID, time.Now())
 	shared := memo.Shared[runHashes](l.Kept)
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.run != r.Name {
 		shared.run = r.Name
-		shared.check = updateHashes(ctx, l, r.ClusterID, known)
+		shared.check = updateHashes(ctx, l, r, snapshot, known)
 	}
 	return known.Merge(shared.check)
 }
@@ -52,8 +53,8 @@ func findHashes(ctx context.Context, l engine.Look, place Contents, r Record) so
 // hashSetupTimeout limits the wait for the cluster, and for the records in the other backup destinations.
 const hashSetupTimeout = 10 * time.Second
 
-func updateHashes(ctx context.Context, l engine.Look, clusterID string, known sources.HashCheck) sources.HashCheck {
-	now := time.Now().UTC()
+func updateHashes(ctx context.Context, l engine.Look, r Record, snapshot string, known sources.HashCheck) sources.HashCheck {
+	clusterID, now := r.ClusterID, time.Now().UTC()
 	// The switch does not apply to a known difference, which only a comparison can end.
 	isSwitchedOff := slices.ContainsFunc(l.Cluster.Backups, func(p engine.BackupPlace) bool { return p.SkipsComparison })
 	isSettled := known.IsRecent(now) && known.IsFinished()
@@ -78,7 +79,7 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 	}
 	if isDue() {
 		l.Say("comparing the data of the members")
-		compared := compareInTime(ctx, l, s)
+		compared := compareInTime(ctx, l, s, r, snapshot)
 		found := newHashCheck(compared, ids, now)
 		if !found.IsFinished() && l.Warn != nil {
 			l.Warn("The data of the members was not compared",
@@ -94,13 +95,13 @@ func updateHashes(ctx context.Context, l engine.Look, clusterID string, known so
 const comparisonTimeout = time.Hour
 
 // compareInTime gives up early if the time will not suffice. The session must not be able to extend that time.
-func compareInTime(ctx context.Context, l engine.Look, s *etcd.Session) *etcd.Comparison {
+func compareInTime(ctx context.Context, l engine.Look, s *etcd.Session, r Record, snapshot string) *etcd.Comparison {
 	if l.Extend != nil {
 		l.Extend(comparisonTimeout)
 	}
 	ctx, cancel := context.WithTimeout(ctx, comparisonTimeout)
 	defer cancel()
-	return s.CompareData(ctx)
+	return s.CompareWithSaved(ctx, r.MemberID, snapshot, r.Revision)
 }
 
 func explainUnfinished(c *etcd.Comparison) string {

@@ -31,7 +31,8 @@ const (
 	comparisonSettled comparisonState = "settled"
 )
 
-// copiedLeader is the ID of the leader from which a learner has begun to copy while the comparison was deferred.
+// copiedLeader is the ID of the leader from which a learner has begun to copy while the comparison was deferred. For a
+// learner of another run, it is the leader at the time of the plan.
 const copiedLeader engine.Decision[string] = "copied_leader"
 
 // precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
@@ -140,11 +141,37 @@ func beginComparison(ctx context.Context, l engine.Look, r Reach, c world.Cluste
 	return err
 }
 
-// checkCopiedSource finishes a deferred comparison before a learner is promoted. The learner has the data of the leader
-// that it has copied from, which may be an earlier one.
+// owesComparison reports whether the voters have to be compared before a learner is promoted: the run has deferred that, or
+// another run has added the learner and may have.
+func owesComparison(ctx context.Context, acc *access.Cluster, c world.Cluster) bool {
+	_, hasCopied := copiedLeader.Get(acc.Look, "")
+	state, isDecided := sourceComparison.Get(acc.Look, "")
+	return (hasCopied && state != comparisonSettled) || (!isDecided && heavyOf(acc).IsLong(ctx, c))
+}
+
+// precheckPromote announces the comparison that checkCopiedSource makes for a learner which is there already.
+func precheckPromote(ctx context.Context, l engine.Look, a PromoteArgs, w *world.World) error {
+	if err := access.PrecheckRoot(ctx, l, a, w); err != nil {
+		return err
+	}
+	acc, err := access.New(l, a.Reach)
+	if err != nil || !owesComparison(ctx, acc, w.Cluster) {
+		return err
+	}
+	copiedLeader.Set(l, "", cmp.Or(getCopiedLeader(l), w.Cluster.Leader))
+	return announcePause(ctx, l, a.Reach, w.Cluster)
+}
+
+func getCopiedLeader(l engine.Look) string {
+	id, _ := copiedLeader.Get(l, "")
+	return id
+}
+
+// checkCopiedSource makes that comparison. The learner has the data of the leader that it has copied from, which may be
+// an earlier one.
 func checkCopiedSource(ctx context.Context, h engine.Hands, acc *access.Cluster) error {
-	copied, hasCopied := copiedLeader.Get(h.Look, "")
-	if state, _ := sourceComparison.Get(h.Look, ""); state == comparisonSettled || !hasCopied {
+	copied := getCopiedLeader(h.Look)
+	if state, _ := sourceComparison.Get(h.Look, ""); state == comparisonSettled || copied == "" {
 		return nil
 	}
 	c, err := surveyKnown(ctx, acc)

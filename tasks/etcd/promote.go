@@ -36,7 +36,7 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 		Observe:  connect.Observe(access.For, observeList[PromoteArgs]),
 		Watch:    func(a PromoteArgs) engine.Watcher { return WatchMembers(a.Reach, a.ID) },
 		Plan:     plans.Saying("promote the learner", planPromote),
-		Precheck: access.PrecheckRoot[PromoteArgs],
+		Precheck: precheckPromote,
 		Guard: func(_ string, a PromoteArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayPromote(memberlist.CanonicalID(a.ID))
 		},

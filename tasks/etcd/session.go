@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 )
 
 // Session lets a task type of another package send requests with the inventory's login. It stays with one
@@ -62,6 +63,13 @@ func (s *Session) ReadSpace(ctx context.Context) []MemberSpace {
 // CompareData compares the data of the voters, in a way that clients do not notice. The result is nil if that was interrupted.
 func (s *Session) CompareData(ctx context.Context) *Comparison {
 	return newComparison(s.Heavy().Compare(ctx, s.Cluster))
+}
+
+// CompareWithSaved is CompareData, but reads one member from a snapshot on this machine that was just taken of it.
+func (s *Session) CompareWithSaved(ctx context.Context, memberID, path string, revision int64) *Comparison {
+	c := s.Heavy()
+	c.Saved = &heavy.Saved{MemberID: memberID, Path: path, Revision: revision}
+	return newComparison(c.Compare(ctx, s.Cluster))
 }
 
 // sessionTries is how often a request is sent. With a second between them, the tries outlast an election.

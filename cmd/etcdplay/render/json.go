@@ -265,6 +265,9 @@ func headlineRecord(p *runs.Plan) map[string][]string {
 	for _, f := range Headline(p) {
 		m[strings.ReplaceAll(strings.ToLower(f.Label), " ", "_")] = f.Texts
 	}
+	if len(p.Later) > 0 {
+		m["checks"] = p.Later
+	}
 	if p.Headline.Text != "" {
 		m["text"] = []string{Lead(p)}
 	}

@@ -210,6 +210,7 @@ type Entry struct {
 	hidesMembers bool // it may add or remove members that the model cannot identify
 
 	probeIsProvisional bool // see HasProvisionalProbe
+	isLeftToRun        bool // a read of the cluster that takes too long for a plan, so that the model answers what it can
 	isRefusedForGood   bool // see planWalk.isRefusedForGood
 }
 

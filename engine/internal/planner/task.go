@@ -197,6 +197,7 @@ func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *eng
 		}
 	}
 	state, err := read(ctx)
+	e.isLeftToRun = errors.Is(err, engine.ErrImagined) && e.Host == ""
 	if errors.Is(err, engine.ErrImagined) || (err != nil && imagined) { // a planned change may be the cure
 		return engine.State{}, nil
 	}
@@ -295,7 +296,7 @@ func (w *planWalk) readResults(t *engine.Task, e *Entry, args cty.Value, state e
 	if state.Known() {
 		return t.Type.Report(args, state)
 	}
-	if w.changed {
+	if w.changed || e.isLeftToRun {
 		if v, ok := w.askModel(t, e.Host, args); ok {
 			e.ByModel = true
 			return v

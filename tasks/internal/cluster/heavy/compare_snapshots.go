@@ -50,6 +50,7 @@ type snapshotComparison struct {
 func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
 	h, err := k.compareSnapshotsOnce(ctx, k.recallDigests())
 	if errors.Is(err, errCompactedMeanwhile) {
+		k.Saved = nil
 		return k.compareSnapshotsOnce(ctx, nil)
 	}
 	return h, err
@@ -111,7 +112,11 @@ func (c *snapshotComparison) run(ctx context.Context, members []world.Member) (f
 			c.total += m.Size
 		}
 	}
-	if len(c.sound) == 0 && len(members) > 0 { // the later the revision, the later a compaction reaches it
+	switch {
+	case len(c.sound) > 0 || len(members) == 0:
+	case c.Saved != nil:
+		c.result.Revision = c.Saved.Revision
+	default: // the later the revision, the later a compaction reaches it
 		revision, _ := c.ReadRevision(ctx, members[0]) // the next request reports the error
 		c.result.Revision = max(c.result.Revision, revision)
 	}
@@ -147,6 +152,11 @@ var errCompactedMeanwhile = errors.New("the history was compacted beyond the rev
 
 // readMember calls giveUp if the other members need not be read either.
 func (c *snapshotComparison) readMember(ctx context.Context, m world.Member, giveUp context.CancelCauseFunc) (got reading) {
+	if s := c.Saved; s != nil && s.MemberID == m.ID && s.Revision == c.result.Revision {
+		if got.Digest, got.err = s.readDigest(ctx); got.err == nil { // a resumed run may no longer have the file
+			return got
+		}
+	}
 	if _, got.err = c.ReadRevision(ctx, m); got.err == nil { // the member then has all that the others had before
 		got.Digest, got.err = c.readDigest(ctx, m, c.result.Revision, c.downloadInTurn(m, giveUp))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,6 +30,30 @@ type Hosts interface {
 	Check(context.Context, world.Member) error
 	// ReadDigest calls the function of that name on the member's host.
 	ReadDigest(context.Context, world.Member, DigestRequest) (*etcddb.Digest, error)
+}
+
+// Saved is a snapshot on this machine that the command has just taken. A comparison reads it instead of its member.
+type Saved struct {
+	MemberID, Path string
+	Revision       int64
+}
+
+func (s *Saved) readDigest(ctx context.Context) (*etcddb.Digest, error) {
+	snapshot, err := os.Open(s.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Close() // nothing was written
+	scratch, err := keyset.CreateScratch()
+	if err != nil {
+		return nil, err
+	}
+	defer scratch.Close() // it has no name, so this frees its space
+	condensed, err := etcddb.Condense(snapshot, scratch)
+	if err != nil {
+		return nil, err
+	}
+	return condensed.Digest(ctx, s.Revision)
 }
 
 // DigestRequest may be sent to a process on a host.

@@ -30,7 +30,8 @@ type Cluster struct {
 	AddLogin func(context.Context, *grpc.ClientConn) context.Context
 	// ReadLoad returns what a member's metrics show, as far as they can be read.
 	ReadLoad func(context.Context, world.Member) Load
-	Hosts    Hosts // may be nil
+	Hosts    Hosts  // may be nil
+	Saved    *Saved // may be nil
 }
 
 // Load is what the metrics of a member say about the cost of a hash or a snapshot.
