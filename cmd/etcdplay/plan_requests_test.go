@@ -85,7 +85,7 @@ func TestPlanRequests(t *testing.T) {
 	for _, c := range []struct {
 		playbook string
 		most     int
-	}{{"testdata/replace.hcl", 2}, {"../../playbooks/replace-member.hcl", 6}} { // one of them is for the free space
+	}{{"testdata/replace.hcl", 3}, {"../../playbooks/replace-member.hcl", 6}} { // one of them is for the free space
 		book, ds := hcl.Load(c.playbook, hcl.Options{Types: tasks.Types(), Shipped: playbooks.FS})
 		if ds.HasErrors() {
 			t.Fatal(ds)

@@ -47,6 +47,7 @@ func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
 	if !isForward || !evaluate.RisksMember(c.t.Type.DeedOf(c.plain), c.effect, c.runWalk.program.Cluster.On(c.host).Unit) {
 		return nextStage, nil
 	}
+	defer c.clock.Pause()() // this is not the task's own work, and the operator may have to decide
 	c.ahead.mu.Lock()
 	defer c.ahead.mu.Unlock()
 	if c.ahead.isClear || slices.Contains(c.ahead.planned, c.address) {
@@ -71,7 +72,6 @@ func (c *change) doFirstWork(ctx context.Context) (stageEnd, error) {
 	}
 	look := c.look
 	look.Host = nil
-	defer c.clock.Pause()() // this is not the task's own work, and the operator may have to decide
 	for _, work := range c.ahead.first {
 		loss, err := work.First(ctx, look)
 		if err == nil {

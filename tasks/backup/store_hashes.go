@@ -101,6 +101,9 @@ func compareInTime(ctx context.Context, l engine.Look, s *etcd.Session, r Record
 	}
 	ctx, cancel := context.WithTimeout(ctx, comparisonTimeout)
 	defer cancel()
+	if time.Since(r.Taken) > comparisonTimeout { // the run was resumed, and the member may have changed
+		return s.CompareData(ctx)
+	}
 	return s.CompareWithSaved(ctx, r.MemberID, snapshot, r.Revision)
 }
 

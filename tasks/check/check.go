@@ -95,7 +95,7 @@ func judge(f facts.Facts) Report {
 	}
 	return Report{
 		Unapplied: unapplied, Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
-		LeftOut: w.DescribeLeftOut(), lacksComparison: w.LeftOut.Hashes, mayCompareKeys: keysTimedOut || d.IsComparisonWorthFinishing(),
+		LeftOut: w.DescribeLeftOut(), needsComparison: d.NeedsComparison(), mayCompareKeys: keysTimedOut || d.IsComparisonWorthFinishing(),
 		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
 		TimedOut: lists.Map(d.ListWorthRepeating(), func(n facts.NotRead) SlowReading {
 			return SlowReading{What: wording.NameReading(n), Advances: f.IsAdvancing(n)}

@@ -30,7 +30,7 @@ type Report struct {
 	// Options.Repetition gives them more time.
 	TimedOut []SlowReading
 
-	lacksComparison bool
+	needsComparison bool
 	mayCompareKeys  bool
 	maySalvage      bool
 }
@@ -41,8 +41,8 @@ type SlowReading struct {
 	Advances bool   // it was still making progress; only a repetition measures that
 }
 
-// LacksComparison reports whether the data of voters that serve was not compared.
-func (r Report) LacksComparison() bool { return r.lacksComparison }
+// NeedsComparison reports whether the next step of a repair, or its end, depends on a comparison that Options.IsUrgent has left out.
+func (r Report) NeedsComparison() bool { return r.needsComparison }
 
 // HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of the members.
 func (r Report) HasUnfinishedTrial() bool {

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,15 +24,9 @@ const (
 	comparisonDue comparisonState = "due"
 	// comparisonPostponed needs a pause, which a plan does not cause. Only the run's own comparison ends this state.
 	comparisonPostponed comparisonState = "postponed"
-	// comparisonDeferred is made while a learner copies, and before its promotion. No member that serves is given up before.
-	comparisonDeferred comparisonState = "deferred"
 	// comparisonSettled was made, was not needed, or was left out with a warning.
 	comparisonSettled comparisonState = "settled"
 )
-
-// copiedLeader is the ID of the leader from which a learner has begun to copy while the comparison was deferred. For a
-// learner of another run, it is the leader at the time of the plan.
-const copiedLeader engine.Decision[string] = "copied_leader"
 
 // precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
 // the copy would outvote the others. Lost writes are left to the guard, which knows them from each survey.
@@ -41,6 +34,7 @@ func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) 
 	if err := access.PrecheckRoot(ctx, l, a, w); err != nil {
 		return err
 	}
+	deferredCopy.Set(l, nameLearner(a.PeerURLs), learnerCopy{})
 	before, _ := sourceComparison.Get(l, "")
 	wasPostponed := before == comparisonPostponed
 	state, err := compareSourceInPlan(ctx, l, a, w.Cluster, wasPostponed)
@@ -95,11 +89,12 @@ func postponeSource(ctx context.Context, acc *access.Cluster, a AddArgs, staying
 	if err != nil {
 		return comparisonDue, err
 	}
-	givesUpMember := slices.ContainsFunc(access.ListLiveVoters(now), func(m world.Member) bool { return staying.Member(m.ID) == nil })
+	givesUpMember := slices.ContainsFunc(now.Members, func(m world.Member) bool { return !m.Learner && hasServed(m) && staying.Member(m.ID) == nil })
 	if a.addition().Learner && !givesUpMember {
+		deferredCopy.Set(acc.Look, nameLearner(a.PeerURLs), learnerCopy{IsDue: true})
 		work.Text += ", while the learner copies and before its promotion"
 		acc.Look.Postpone(work)
-		return comparisonDeferred, nil
+		return comparisonDue, nil
 	}
 	work.First = func(ctx context.Context, l engine.Look) (engine.Loss, error) {
 		acc, err := access.New(l, a.Reach)
@@ -115,75 +110,22 @@ func postponeSource(ctx context.Context, acc *access.Cluster, a AddArgs, staying
 // checkSource makes the comparison before an addition, unless it is settled. A deferred one only begins.
 func checkSource(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArgs) error {
 	state, _ := sourceComparison.Get(h.Look, "")
-	if state == comparisonSettled {
+	copied, _ := deferredCopy.Get(h.Look, nameLearner(a.PeerURLs))
+	if state == comparisonSettled && !copied.IsDue {
 		return nil
 	}
 	c, err := surveyKnown(ctx, acc)
 	if err != nil {
 		return err
 	}
-	if state == comparisonDeferred && a.addition().Learner {
-		return beginComparison(ctx, h.Look, a.Reach, c)
+	if copied.IsDue && a.addition().Learner && state != comparisonPostponed {
+		return beginComparison(ctx, h.Look, a, c)
 	}
 	if err := settleSource(ctx, acc, c, heavyOf(acc).CompareForChange); err != nil {
 		return err
 	}
+	deferredCopy.Set(h.Look, nameLearner(a.PeerURLs), learnerCopy{})
 	return h.GuardAgain(ctx)
-}
-
-func beginComparison(ctx context.Context, l engine.Look, r Reach, c world.Cluster) error {
-	copiedLeader.Set(l, "", c.Leader)
-	l.Say, l.Progress, l.Warn, l.Extend = func(string, ...any) {}, func(int64, int64) {}, nil, nil // the task will have ended
-	acc, err := access.New(l, r)
-	if err == nil {
-		heavyOf(acc).CompareInBackground(ctx, c)
-	}
-	return err
-}
-
-// owesComparison reports whether the voters have to be compared before a learner is promoted: the run has deferred that, or
-// another run has added the learner and may have.
-func owesComparison(ctx context.Context, acc *access.Cluster, c world.Cluster) bool {
-	_, hasCopied := copiedLeader.Get(acc.Look, "")
-	state, isDecided := sourceComparison.Get(acc.Look, "")
-	return (hasCopied && state != comparisonSettled) || (!isDecided && heavyOf(acc).IsLong(ctx, c))
-}
-
-// precheckPromote announces the comparison that checkCopiedSource makes for a learner which is there already.
-func precheckPromote(ctx context.Context, l engine.Look, a PromoteArgs, w *world.World) error {
-	if err := access.PrecheckRoot(ctx, l, a, w); err != nil {
-		return err
-	}
-	acc, err := access.New(l, a.Reach)
-	if err != nil || !owesComparison(ctx, acc, w.Cluster) {
-		return err
-	}
-	copiedLeader.Set(l, "", cmp.Or(getCopiedLeader(l), w.Cluster.Leader))
-	return announcePause(ctx, l, a.Reach, w.Cluster)
-}
-
-func getCopiedLeader(l engine.Look) string {
-	id, _ := copiedLeader.Get(l, "")
-	return id
-}
-
-// checkCopiedSource makes that comparison. The learner has the data of the leader that it has copied from, which may be
-// an earlier one.
-func checkCopiedSource(ctx context.Context, h engine.Hands, acc *access.Cluster) error {
-	copied := getCopiedLeader(h.Look)
-	if state, _ := sourceComparison.Get(h.Look, ""); state == comparisonSettled || copied == "" {
-		return nil
-	}
-	c, err := surveyKnown(ctx, acc)
-	if err != nil {
-		return err
-	}
-	err = settleSource(ctx, acc, c, func(ctx context.Context, c world.Cluster) (*heavy.Comparison, error) {
-		compared, err := heavyOf(acc).AwaitForChange(ctx, c)
-		c.Leader = copied
-		return compared, cmp.Or(judgeSource(compared.KeepComparable(), c).Err(), err)
-	})
-	return cmp.Or(err, h.GuardAgain(ctx))
 }
 
 // settleSource compares the voters of c. The run leaves out a comparison that is due only where a plan would, and in a

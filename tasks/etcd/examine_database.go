@@ -43,7 +43,7 @@ func examineDatabase(ctx context.Context, a *access.Cluster, c world.Cluster, is
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = time.Until(deadline) / 3
 	}
-	if !isWanted {
+	if !isWanted && read[leader.ID] == nil {
 		if leader.InUse > littleData {
 			return DatabaseFacts{}
 		}

@@ -40,7 +40,10 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 		Guard: func(_ string, a PromoteArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayPromote(memberlist.CanonicalID(a.ID))
 		},
-		Apply: connect.Apply(access.For, func(ctx context.Context, h engine.Hands, acc *access.Cluster, a PromoteArgs, _ access.Listing) (PromoteResults, error) {
+		Apply: connect.Apply(access.For, func(ctx context.Context, h engine.Hands, acc *access.Cluster, a PromoteArgs, s access.Listing) (PromoteResults, error) {
+			if err := checkCopiedSource(ctx, h, acc, s.Find(memberlist.CanonicalID(a.ID))); err != nil {
+				return PromoteResults{}, engine.Definite(err)
+			}
 			return applyPromote(ctx, h, acc, a, settle)
 		}),
 		Longer: etcdunit.Longer,
@@ -103,9 +106,6 @@ func applyPromote(ctx context.Context, h engine.Hands, acc *access.Cluster, a Pr
 	r := PromoteResults{ID: memberlist.HexID(id)}
 	acc.RecallSurvey() // the guard's
 	if done, err := awaitLearner(ctx, acc, r.ID); done || err != nil {
-		return r, engine.Definite(err)
-	}
-	if err := checkCopiedSource(ctx, h, acc); err != nil {
 		return r, engine.Definite(err)
 	}
 	send := func(ctx context.Context, c *clientv3.Client) error {

@@ -26,7 +26,9 @@ func (w *planWalk) planLoss(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 	}
 	look := w.env.NewLook(w.program, host)
-	look.Postpone = w.postponeFor(e)
+	if isCertain := e.Place == engine.InPhase && !e.Perhaps && !w.rollsBack && !w.inWayBack; isCertain { // else the run would ask in vain
+		look.Postpone = w.postponeFor(e)
+	}
 	defer observe.BeginOnHosts(&look, observe.LossOf(t.Type), observe.ForPlan)()
 	defer w.reportIfSlow(*e, &look)()
 	e.loss = t.Type.Loses(ctx, look, args, w.world)

@@ -76,6 +76,17 @@ func (d *Diagnosis) IsComparisonWorthFinishing() bool {
 	return len(automatic) == 0 || slices.ContainsFunc(automatic, Remedy.givesUpData)
 }
 
+// NeedsComparison is IsComparisonWorthFinishing for a comparison that was left out. The replacement of a member that is
+// down is urgent, and compares the others itself.
+func (d *Diagnosis) NeedsComparison() bool {
+	_, automatic := d.listFaults()
+	dependsOnIt := func(r Remedy) bool {
+		replacesFailed := r.Playbook == "replace-member" && !slices.Contains(r.Vars, "even_if_healthy=true")
+		return r.givesUpData() && !replacesFailed
+	}
+	return d.LeftOut.Hashes && d.Data == nil && (len(automatic) == 0 || slices.ContainsFunc(automatic, dependsOnIt))
+}
+
 // ListWorthRepeating returns the readings that have run out of time, and on which the repair of a fault depends. A
 // silent host or backup destination does not delay a repair that gives up no data.
 func (d *Diagnosis) ListWorthRepeating() []facts.NotRead {

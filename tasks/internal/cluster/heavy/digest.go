@@ -16,7 +16,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
 // This file sums up the snapshot of one member as it arrives: on the member's host, or else on this machine.
@@ -44,11 +43,11 @@ func (s *Saved) readDigest(ctx context.Context) (*etcddb.Digest, error) {
 		return nil, err
 	}
 	defer snapshot.Close() // nothing was written
-	scratch, err := keyset.CreateScratch()
+	scratch, err := openScratch()
 	if err != nil {
 		return nil, err
 	}
-	defer scratch.Close() // it has no name, so this frees its space
+	defer scratch.close()
 	condensed, err := etcddb.Condense(snapshot, scratch)
 	if err != nil {
 		return nil, err
@@ -64,11 +63,11 @@ type DigestRequest struct {
 
 // ReadDigest sums up a snapshot of the member that cc leads to. It keeps only the keys and checksums, in a file without a name.
 func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, report Progress) (*etcddb.Digest, error) {
-	scratch, err := keyset.CreateScratch()
+	scratch, err := openScratch()
 	if err != nil {
-		return nil, engine.Tag(err, ErrNoRoom)
+		return nil, err
 	}
-	defer scratch.Close() // it has no name, so this frees its space
+	defer scratch.close()
 	var condensed *etcddb.Condensed
 	err = WithinQuota(ctx, cc, q.Quota, report, func(ctx context.Context, p Permit, report Progress) error {
 		return p.Read(ctx, cc, report, func(snapshot io.Reader) (err error) {

@@ -95,6 +95,31 @@ func receiveInto(ctx context.Context, p Permit, cc *grpc.ClientConn, f *os.File,
 	return received, err
 }
 
+// limitedScratch is a temporary file that leaves half of the free space, and that is written to its disk evenly.
+type limitedScratch struct {
+	*os.File
+	room        int64
+	stopSyncing func() error
+}
+
+func openScratch() (*limitedScratch, error) {
+	f, err := keyset.CreateScratch()
+	if err != nil {
+		return nil, engine.Tag(err, ErrNoRoom)
+	}
+	return &limitedScratch{File: f, room: measureRoom(f), stopSyncing: onhost.KeepSyncing(f.Sync)}, nil
+}
+
+func (s *limitedScratch) WriteAt(p []byte, at int64) (int, error) {
+	if at+int64(len(p)) > s.room {
+		return 0, ErrNoRoom
+	}
+	return s.File.WriteAt(p, at)
+}
+
+// close frees the space, since the file has no name. Nobody needs its content on disk.
+func (s *limitedScratch) close() { _, _ = s.stopSyncing(), s.Close() }
+
 func canCreateScratch() bool {
 	f, err := keyset.CreateScratch()
 	return err == nil && f.Close() == nil

@@ -24,13 +24,13 @@ const longestOther = 2 << 10
 type Condensed struct {
 	pages *ondisk.Condensed
 	size  int64
-	cuts  [][]byte // see noteCut
-	rows  int      // including outdated copies in free pages
+	cuts  map[string]bool // see noteCut
+	rows  int             // including outdated copies in free pages
 }
 
 // Condense reads a snapshot once, as it arrives. scratch gets about 100 bytes for each row, with its key.
 func Condense(snapshot io.Reader, scratch ondisk.Scratch) (*Condensed, error) {
-	c, hasher := &Condensed{}, NewHasher()
+	c, hasher := &Condensed{cuts: map[string]bool{}}, NewHasher()
 	var err error
 	if c.pages, err = ondisk.Condense(io.TeeReader(snapshot, hasher), scratch, largestPage, c.shorten); err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"hash/maphash"
 	"io"
+	"maps"
 	"slices"
 )
 
@@ -36,8 +37,8 @@ const (
 	// A part has about partBytes, if each row counts for rowBytes beside its own.
 	partBytes, rowBytes = 4 << 20, 2 << 10
 	longestCut          = 512
-	// rowsPerPass limits the memory for the keys to about 30 MB.
-	rowsPerPass = 1 << 20
+	// rowsPerPass limits the memory for the keys to about 30 MB. Beyond mostPasses, the memory grows instead of the time.
+	rowsPerPass, mostPasses = 1 << 20, 4
 )
 
 // noteCut lets a part begin at some keys. The choice depends only on the row, so members choose nearly the same keys.
@@ -45,20 +46,18 @@ func (c *Condensed) noteCut(key []byte, size int) {
 	const spread = 2654435761 // the checksums of similar keys are similar
 	draw := uint64(crc32.Checksum(key, castagnoli)*spread) * partBytes >> 32
 	if len(key) > 0 && len(key) <= longestCut && draw < uint64(size+rowBytes) {
-		c.cuts = append(c.cuts, bytes.Clone(key))
+		c.cuts[string(key)] = true
 	}
 }
 
 // Digest checks the database as Database.Check does, and sums it up. Damage is a result, and no error.
 func (c *Condensed) Digest(ctx context.Context, revision int64) (*Digest, error) {
-	slices.SortFunc(c.cuts, bytes.Compare)
-	c.cuts = slices.CompactFunc(c.cuts, bytes.Equal)
 	d := &Digest{Revision: revision, History: map[int64]uint32{}, Parts: make([]Part, 1, 1+len(c.cuts))}
-	for _, cut := range c.cuts {
-		d.Parts = append(d.Parts, Part{From: cut})
+	for _, cut := range slices.Sorted(maps.Keys(c.cuts)) {
+		d.Parts = append(d.Parts, Part{From: []byte(cut)})
 	}
 	db, err := Open(c.pages, c.size, "the snapshot")
-	passes, seed := uint64(1+c.rows/rowsPerPass), maphash.MakeSeed()
+	passes, seed := uint64(min(1+c.rows/rowsPerPass, mostPasses)), maphash.MakeSeed()
 	for pass := uint64(0); err == nil && pass < passes; pass++ {
 		err = d.addKeys(ctx, db, func(key []byte) (uint64, bool) {
 			name := maphash.Bytes(seed, key)

@@ -122,10 +122,10 @@ func (r *repairCommand) Check() (check.Report, error) {
 	defer t.close()
 	t.renewalVars, r.cluster = r.renewalVars, t.label
 	report, err := checkPatiently(in.Ctx, r.ui, f, t)
-	if err != nil || len(report.Faults()) > 0 || !report.LacksComparison() {
+	if err != nil || !report.NeedsComparison() {
 		return report, err
 	}
-	f.isUrgent = false // only the comparison can show that there is nothing to repair
+	f.isUrgent = false
 	return checkPatiently(in.Ctx, r.ui, f, t)
 }
 
