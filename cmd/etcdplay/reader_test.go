@@ -31,7 +31,7 @@ var ownFiles = []string{
 	"tasks/snapshot/", "tasks/salvage/", "tasks/internal/data/keysource/", "tasks/internal/format/rebuild/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
 	"tasks/internal/format/etcddb/", "tasks/internal/data/datadir/", "tasks/internal/format/dbfile/", "tasks/internal/format/snaprecord/", "tasks/backup/fetch_parts.go",
 	"tasks/fetch/archive.go", "tasks/file/download.go", "tasks/file/upload.go", "tasks/program/install.go", "tasks/program/source.go",
-	"cmd/etcdplay/internal/command/schedulecmd/schedule_trial.go",
+	"cmd/etcdplay/internal/command/schedulecmd/schedule_trial.go", "tasks/internal/cluster/heavy/digest.go",
 	"cmd/etcdplay/bugreport/extract.go", "cmd/etcdplay/internal/command/testcmd/mirror.go",
 }
 
