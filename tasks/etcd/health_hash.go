@@ -65,9 +65,7 @@ func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Clus
 		return engine.Definite(err)
 	}
 	if l.Postpone != nil && heavyOf(a).IsLong(ctx, model) {
-		work := heavyOf(a).DescribeWork(ctx, model)
-		work.Text += ", in " + l.Task
-		l.Postpone(work)
+		l.Postpone(heavyOf(a).DescribeWork(ctx, model))
 	}
 	return nil
 }

@@ -18,8 +18,11 @@ func ListFirstWork(p *Plan) []engine.LongWork {
 func (w *planWalk) postponeFor(e *Entry) func(engine.LongWork) {
 	return func(work engine.LongWork) {
 		text := work.Text
-		if work.First != nil {
+		switch {
+		case work.First != nil:
 			text += ", before " + w.findFirstRisk(e).Address
+		case e.Definition.Purpose != engine.AddsMember: // an addition only begins the work, and says so
+			text += ", in " + e.Address
 		}
 		w.plan.longWork = append(w.plan.longWork, work)
 		if !slices.Contains(w.plan.Later, text) {
