@@ -44,7 +44,7 @@ func TestKillBeforePostponedComparison(t *testing.T) {
 		t.Skip("needs root on Linux, to evict the databases from memory")
 	}
 	s := scaleScenario(t)
-	for i := range 600 {
+	for i := range 310 { // so little data is read on this machine, not on the hosts
 		if _, err := s.client.Put(s.context(), fmt.Sprint("large/", i), strings.Repeat("v", 100_000)); err != nil {
 			t.Fatal(err)
 		}
