@@ -175,7 +175,7 @@ func TestRunFindsBrokenTypes(t *testing.T) {
 					return io.NopCloser(nil)
 				})
 				if !isFirst {
-					return noteState{a.Text}, nil
+					return noteState(a), nil
 				}
 				return right(ctx, l, a)
 			}
