@@ -18,6 +18,7 @@ import (
 
 // sabotaged are the scripts that themselves keep a member that serves from starting again.
 var sabotaged = map[string]bool{
+	"compare-damaged-row":    true, // damages a row of a database
 	"configure-version":      true, // names an image that does not exist
 	"rehearse-hosts-upgrade": true, // masks a unit, and issues a certificate that the others refuse
 }
