@@ -34,12 +34,18 @@ func (k *Kept) Get(name string, make func() io.Closer) (thing io.Closer, kept bo
 	return k.things[name], true
 }
 
-// Close closes everything that is kept.
+// Close closes everything that is kept, also what a thing keeps while it is being closed.
 func (k *Kept) Close() {
+	for things := k.takeAll(); len(things) > 0; things = k.takeAll() {
+		for _, thing := range things {
+			_ = thing.Close() // it is no longer needed
+		}
+	}
+}
+
+func (k *Kept) takeAll() (things map[string]io.Closer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, thing := range k.things {
-		_ = thing.Close() // it is no longer needed
-	}
-	k.things = nil
+	things, k.things = k.things, nil
+	return things
 }

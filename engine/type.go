@@ -311,6 +311,13 @@ type Look struct {
 	Resumes bool
 }
 
+// Apart returns the Look for another cluster, or for another way to this one. It has no connection, reading or decision
+// of l, and keeps its own in kept, which may be nil.
+func (l Look) Apart(kept *Kept) Look {
+	l.Kept, l.Decisions = kept, nil
+	return l
+}
+
 // Hands is what Apply gets: Look, and a host that can be changed.
 type Hands struct {
 	Look

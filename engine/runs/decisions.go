@@ -14,7 +14,7 @@ import (
 func (w *runWalk) position() next.Walk {
 	return next.Walk{
 		State: w.state, Program: w.program, Prefix: w.prefix, Aborts: w.aborting, InWayBack: w.back != nil,
-		RollsBack: w.isCalledByRollback, Sources: w.sources, Edits: w.edits,
+		Caller: w.caller, Edits: w.edits,
 	}
 }
 

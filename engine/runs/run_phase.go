@@ -22,8 +22,7 @@ type runWalk struct {
 	prefix  string       // of addresses
 	back    *wayBackWalk // nil unless the program is a way back, or is called by one
 
-	sources            []string // see next.Walk
-	isCalledByRollback bool
+	caller next.Caller
 	runsNothingAgain   bool // see mayRunAgain
 }
 
@@ -193,12 +192,12 @@ func (p *runPhase) emitEnd(status Status) {
 // recordBeginning records that the phase begins, and what stays done of a failed attempt.
 func (p *runPhase) recordBeginning() error {
 	now := next.Present{Types: p.env.Types, Cluster: &p.world.Cluster}
-	if err := decide(p.runWalk, func(w next.Walk) next.Decision { return w.MayBegin(p.ph, now) }).Err(); err != nil {
+	b := decide(p.runWalk, func(w next.Walk) next.Beginning { return w.Begin(p.ph, now) })
+	if err := b.Err(); err != nil {
 		return err
 	}
-	l := decide(p.runWalk, func(w next.Walk) history.PhaseLine { return w.Begin(p.ph, now) })
-	l.At = p.env.now()
-	return p.record(l)
+	b.Line.At = p.env.now()
+	return p.record(b.Line)
 }
 
 // recordState records the state of the phase.

@@ -64,10 +64,7 @@ func (x *taskRun) enterCall() (*runWalk, error) {
 	for _, in := range program.Inputs {
 		x.scrub.AddValue(in.Value)
 	}
-	return &runWalk{
-		runner: x.runner, program: program, prefix: x.address + "/", back: x.back,
-		sources: x.position().ListSources(x.t), isCalledByRollback: x.rollsBack(),
-	}, nil
+	return &runWalk{runner: x.runner, program: program, prefix: x.address + "/", back: x.back, caller: x.position().Call(x.t, x.place)}, nil
 }
 
 // evalCallResults returns the outputs of a called playbook as the results of its call.

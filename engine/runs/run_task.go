@@ -363,7 +363,7 @@ func (x *taskRun) connectHost(ctx context.Context) (conn.Host, error) {
 }
 
 // rollsBack is engine.Look.RollsBack.
-func (x *taskRun) rollsBack() bool { return x.place != engine.InPhase || x.isCalledByRollback }
+func (x *taskRun) rollsBack() bool { return x.place != engine.InPhase || x.caller.RollsBack }
 
 // readOnlyLook returns the task's read-only access to its host and cluster.
 func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {

@@ -33,7 +33,8 @@ func askOwnEtcd(ctx context.Context, l engine.Look) (own ownEtcd, err error) {
 	if h.Process == nil {
 		start = h.Next
 	}
-	l.Dial, l.Kept, l.Decisions = l.Host.Dial, nil, nil // a connection that was kept for localhost may lead to another host
+	l = l.Apart(nil) // a connection that was kept for localhost may lead to another host
+	l.Dial = l.Host.Dial
 	own = ownEtcd{isActive: true, asked: listOwnEndpoints(start), look: l}
 	if len(own.asked) == 0 {
 		return own, nil

@@ -76,10 +76,10 @@ func compareSourceInPlan(ctx context.Context, l engine.Look, a AddArgs, model wo
 // findLongComparison describes the comparison of a cluster's voters if a plan has to leave it to its run.
 func findLongComparison(ctx context.Context, l engine.Look, r Reach, c world.Cluster) (work engine.LongWork, isLong bool) {
 	acc, err := access.New(l, r) // the task reports an error
-	if err != nil || l.Postpone == nil || !heavyOf(acc).IsLong(ctx, c) {
+	if err != nil || l.Postpone == nil {
 		return work, false
 	}
-	return heavyOf(acc).DescribeWork(ctx, c), true
+	return heavyOf(acc).FindLongWork(ctx, c)
 }
 
 // postponeSource decides when the run compares the voters that stay. A learner can be removed again, but a member that has

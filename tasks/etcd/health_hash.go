@@ -64,8 +64,8 @@ func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Clus
 	if err := heavyOf(a).AnnouncePause(ctx, model); err != nil {
 		return engine.Definite(err)
 	}
-	if l.Postpone != nil && heavyOf(a).IsLong(ctx, model) {
-		l.Postpone(heavyOf(a).DescribeWork(ctx, model))
+	if work, isLong := findLongComparison(ctx, l, r, model); isLong {
+		l.Postpone(work)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func precheckPromote(ctx context.Context, l engine.Look, a PromoteArgs, w *world
 	}
 	copied, isDecided := deferredCopy.Get(l, nameLearner(learner.PeerURLs))
 	if !isDecided {
-		copied.IsDue = slices.ContainsFunc(w.Cluster.Members, func(m world.Member) bool { return m.Size > heavy.Little })
+		copied.IsDue = heavy.HasLarge(w.Cluster.Members...)
 	}
 	if !copied.IsDue {
 		return nil

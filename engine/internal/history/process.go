@@ -106,5 +106,9 @@ func (f *State) AssumeRescued(failed PhaseLine) {
 // IsRefusedAgain reports whether the last process was refused at the same task, and for the same cause, as the one before it.
 func (f *State) IsRefusedAgain() bool {
 	now, before := f.Stop, f.previousStop
-	return now != nil && before != nil && now.Status == outcome.Refused && now.Task == before.Task && now.Message == before.Message
+	if now == nil || before == nil {
+		return false
+	}
+	isSameStop := now.Task == before.Task && now.Message == before.Message
+	return isSameStop && now.Status == outcome.Refused
 }

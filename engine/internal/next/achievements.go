@@ -26,13 +26,24 @@ type Present struct {
 	Planned []history.PastRound
 }
 
-// Begin returns the line with which a phase begins, without its time. After a failure, it names what stays done.
-func (w Walk) Begin(ph *engine.Phase, now Present) history.PhaseLine {
+// Beginning is the decision on a phase that begins.
+type Beginning struct {
+	Decision
+	Line history.PhaseLine // without its time; after a failure, it names what stays done
+}
+
+// Begin decides whether a phase may begin, and what stays done of a failed attempt.
+//
+//   - Continue: the line is recorded.
+//   - Refuse: see judgeRescue.
+func (w Walk) Begin(ph *engine.Phase, now Present) Beginning {
 	l := history.PhaseLine{T: "phase", Key: w.Key(ph), Name: ph.Name, State: history.PhaseBegun}
-	if w.stateOf(ph) == history.PhaseFailed {
-		l.Keeps, l.Repeats = w.readAttempt(ph, now).divide()
+	if w.stateOf(ph) != history.PhaseFailed {
+		return Beginning{Decision{Action: Continue, Reason: "the phase has not failed"}, l}
 	}
-	return l
+	a := w.readAttempt(ph, now)
+	l.Keeps, l.Repeats = a.divide()
+	return Beginning{a.judgeRescue(), l}
 }
 
 // divide returns the tasks and rounds up to the last achievement, and those of them that run again.
@@ -139,7 +150,8 @@ func (a *attempt) isAchieved(s *step) bool {
 // hasRunOnNewData reports whether a start has followed a change of the host's data or member that is still in place.
 func (a *attempt) hasRunOnNewData(start *step) bool {
 	return a.hasOwnMember(start.Host) || slices.ContainsFunc(a.before(start), func(p *step) bool {
-		return p.kind == dataChange && p.Host == start.Host && p.HasChanged && !a.isUndone(p) && !a.wasCleaned(p, (*step).isRescueCommand)
+		hasChangedData := p.kind == dataChange && p.Host == start.Host && p.HasChanged
+		return hasChangedData && !a.isUndone(p) && !a.wasCleaned(p, (*step).isRescueCommand)
 	})
 }
 
@@ -157,7 +169,8 @@ func (a *attempt) mayKeepCall(round string) bool {
 func (a *attempt) wasCleaned(s *step, fits func(*step) bool) bool {
 	return slices.ContainsFunc(a.cleanups, func(c *step) bool {
 		isOwnCleanup := c.task != nil && a.isInFinishedCall(c) // the called playbook has ended as it should
-		return c.Turn > s.Turn && !isOwnCleanup && (c.Host == s.Host || s.Host == "") && fits(c)
+		sharesTarget := c.Host == s.Host || s.Host == ""
+		return c.Turn > s.Turn && sharesTarget && !isOwnCleanup && fits(c)
 	})
 }
 

@@ -81,7 +81,7 @@ func TestAchievements(t *testing.T) {
 		if c.isDown {
 			member.Health = world.Unhealthy
 		}
-		if err := w.State.Apply(w.Begin(ph, Present{Cluster: &world.Cluster{Known: true, Members: []world.Member{member}}})); err != nil {
+		if err := w.State.Apply(w.Begin(ph, Present{Cluster: &world.Cluster{Known: true, Members: []world.Member{member}}}).Line); err != nil {
 			t.Fatal(err)
 		}
 		again := slices.DeleteFunc(strings.Fields(c.tasks), func(name string) bool { return w.State.IsDone("task." + name) })

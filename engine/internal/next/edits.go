@@ -29,7 +29,9 @@ func (e Edits) Any() bool { return e.Playbook || e.Inventory }
 //   - Refuse: the change was made with other arguments.
 func (w Walk) Arguments(t *engine.Task, address string, s *engine.Scope, format func(cty.Value) string) Decision {
 	recorded, wasSent := w.State.Args[address]
-	if !w.Edits.Any() || !wasSent || len(recorded.Sensitive) > 0 || w.Aborts || evaluate.IsHook(w.Prefix) {
+	isComparable := wasSent && len(recorded.Sensitive) == 0
+	mustGoOn := w.Aborts || evaluate.IsHook(w.Prefix)
+	if !w.Edits.Any() || !isComparable || mustGoOn {
 		return Decision{Action: Continue, Reason: "there is nothing to compare"}
 	}
 	refuse := func(format string, args ...any) Decision {

@@ -7,7 +7,7 @@
 //	Start                once: is there a walk at all?
 //	Walk.BeforePhase     for each phase: does the way back come first?
 //	Walk.Phase           is it skipped, begun or continued, or does its rescue come first? See also Walk.AfterRescue.
-//	Walk.Begin           if it begins again: what has it achieved, and what runs again? Walk.MayBegin comes first.
+//	Walk.Begin           if it begins again: may it? What has it achieved, and what runs again?
 //	Walk.Task            for each task of the phase: does an abort stop here?
 //	Walk.Round           for each round, also of a cleanup: is it restored, settled or run?
 //	Walk.KeepChoices     which results keep the value with which a change has begun? See also Walk.Conditions.
@@ -104,11 +104,19 @@ type Walk struct {
 	Aborts  bool   // the process is an abort
 	// InWayBack says that the program is a way back, or is called by one.
 	InWayBack bool
-	// RollsBack says that a cleanup task has called the program.
-	RollsBack bool
-	// Sources has the addresses of the tasks whose results may reach the variables of a called program.
-	Sources []string
-	Edits   Edits
+	Caller    Caller
+	Edits     Edits
+}
+
+// Caller is what a called program inherits from its call. It is zero for the playbook itself.
+type Caller struct {
+	RollsBack bool     // a cleanup task has called the program, or one of its callers
+	sources   []string // the addresses of the tasks whose results may reach the variables of the program
+}
+
+// Call returns the Caller of the program that t calls.
+func (w Walk) Call(t *engine.Task, place engine.Place) Caller {
+	return Caller{RollsBack: w.Caller.RollsBack || place != engine.InPhase, sources: w.listSources(t)}
 }
 
 // Closes reports whether the walk ends where the run had stopped. A hook and a way back run to their end, also in an abort.

@@ -34,7 +34,9 @@ func (a *attempt) wasMemberOut(s *step) bool {
 		isOfMembers := out.purpose == engine.RemovesMember || out.purpose == engine.AddsMember
 		i := slices.IndexFunc(a.after(out), func(l *step) bool {
 			isPromotion := l.kind == memberChange && l.purpose == ""
-			return (out.stops() && l.starts && l.Host == out.Host) || (isOfMembers && (isPromotion || (l.starts && a.hasOwnMember(l.Host))))
+			isRestart := out.stops() && l.starts && l.Host == out.Host
+			startsOwnMember := l.starts && a.hasOwnMember(l.Host)
+			return isRestart || (isOfMembers && (isPromotion || startsOwnMember))
 		})
 		return i >= 0 && slices.Contains(a.after(s), a.after(out)[i]) && a.isAchieved(a.after(out)[i])
 	})

@@ -26,7 +26,7 @@ func (w *planWalk) planLoss(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 	}
 	look := w.env.NewLook(w.program, host)
-	if isCertain := e.Place == engine.InPhase && !e.Perhaps && !w.rollsBack && !w.inWayBack; isCertain { // else the run would ask in vain
+	if w.isOnWayForward(e) { // else the run would ask in vain
 		look.Postpone = w.postponeFor(e)
 	}
 	defer observe.BeginOnHosts(&look, observe.LossOf(t.Type), observe.ForPlan)()

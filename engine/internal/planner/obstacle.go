@@ -36,7 +36,7 @@ func FindCertainObstacle(p *Plan) *Obstacle { return p.obstacle }
 // longer says what the run would find.
 func (w *planWalk) noteObstacle(t *engine.Task, index int) {
 	e := &w.plan.Entries[index]
-	if w.resumed.hasDoubt || w.isAbort() || e.Perhaps || w.perhaps || e.Place != engine.InPhase || w.inWayBack || w.rollsBack {
+	if w.resumed.hasDoubt || w.isAbort() || !w.isOnWayForward(e) {
 		return
 	}
 	w.resumed.hasDoubt = true
@@ -87,7 +87,8 @@ func (w *planWalk) mayRunTasksAgainFor(t *engine.Task, e *Entry) bool {
 		}
 	}
 	for _, earlier := range slices.Backward(w.plan.Entries) {
-		if earlier.Recorded && !earlier.Skipped && earlier.Host == host && earlier.Effect != engine.Read && earlier.Definition != nil {
+		isFinishedChange := earlier.Recorded && !earlier.Skipped && earlier.Effect != engine.Read
+		if isFinishedChange && earlier.Host == host && earlier.Definition != nil {
 			return earlier.Definition.Lasting()
 		}
 	}
@@ -103,15 +104,16 @@ func (m *planner) refuseAtObstacle() {
 	}
 	isRefused := outcome.StatusOf(o.Cause) == outcome.Refused
 	for _, e := range m.plan.Entries[:o.index] {
-		isDue := e.Open || (e.mayChange() && e.Needed && !(e.Place == engine.InRescue && e.Perhaps))
-		if !isDue {
+		mayBeSkipped := e.Place == engine.InRescue && e.Perhaps
+		if isDue := e.Open || (e.mayChange() && e.Needed && !mayBeSkipped); !isDue {
 			continue
 		}
-		if e.Place == engine.InPhase && !e.Open && evaluate.RisksMember(e.Deed(), e.Effect, m.plan.Program.Cluster.On(e.Host).Unit) {
+		isNewStep := e.Place == engine.InPhase && !e.Open
+		if isNewStep && evaluate.RisksMember(e.Deed(), e.Effect, m.plan.Program.Cluster.On(e.Host).Unit) {
 			isRefused = true
 			break
 		}
-		if e.Open || e.Place != engine.InPhase || e.Definition == nil || !e.Definition.Opaque {
+		if isCommand := e.Definition != nil && e.Definition.Opaque; !isNewStep || !isCommand {
 			return
 		}
 	}

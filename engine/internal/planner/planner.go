@@ -316,19 +316,24 @@ type planWalk struct {
 	number    int
 	perhaps   bool     // whether the program runs at all is not known
 	inWayBack bool     // see next.Walk
-	rollsBack bool     // likewise
-	sources   []string // likewise
+	caller next.Caller
 }
 
 // position returns the walk as the decisions see it.
 func (w *planWalk) position() next.Walk {
 	at := next.Walk{
-		State: w.past, Program: w.program, Prefix: w.prefix, Aborts: w.isAbort(), InWayBack: w.inWayBack, RollsBack: w.rollsBack, Sources: w.sources,
+		State: w.past, Program: w.program, Prefix: w.prefix, Aborts: w.isAbort(), InWayBack: w.inWayBack, Caller: w.caller,
 	}
 	if w.resumed != nil {
 		at.Edits = w.resumed.edits
 	}
 	return at
+}
+
+// isOnWayForward reports whether the run comes to an entry unless something fails before it.
+func (w *planWalk) isOnWayForward(e *Entry) bool {
+	isRollback := e.Place != engine.InPhase || w.caller.RollsBack || w.inWayBack
+	return !isRollback && !e.Perhaps && !w.perhaps
 }
 
 func (w *planWalk) closes() bool { return w.position().Closes() }

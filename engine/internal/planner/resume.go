@@ -189,10 +189,11 @@ func (w *planWalk) assumeBeginning(ph *engine.Phase, cleanup []Entry) error {
 			now.Planned = append(now.Planned, r)
 		}
 	}
-	if d := w.position().MayBegin(ph, now); d.Action == next.Refuse {
-		return w.planRefusal(d)
+	b := w.position().Begin(ph, now)
+	if b.Action == next.Refuse {
+		return w.planRefusal(b.Decision)
 	}
-	w.assume(w.position().Begin(ph, now))
+	w.assume(b.Line)
 	return nil
 }
 

@@ -326,7 +326,7 @@ func (w *planWalk) planCall(ctx context.Context, t *engine.Task, e *Entry, s *en
 	w.plan.Entries = append(w.plan.Entries, *e)
 	inner := planWalk{
 		planner: w.planner, program: program, prefix: e.Address + "/", depth: w.depth + 1, perhaps: e.Perhaps, inWayBack: w.inWayBack,
-		rollsBack: w.rollsBack || e.Place != engine.InPhase, sources: w.position().ListSources(t),
+		caller: w.position().Call(t, e.Place),
 	}
 	is := evaluate.NewScope(w.env.Identity)
 	if err := inner.planPhases(ctx, is); err != nil {

@@ -65,8 +65,8 @@ func Compare(ctx context.Context, l engine.Look, hosts []engine.HostSpec) (*Comp
 // findLive prefers the cluster with the inventory's ID, which may have moved to the other hosts.
 func findLive(ctx context.Context, l engine.Look, hosts []engine.HostSpec) (live world.Cluster, isOther bool, err error) {
 	survey := func(id string, endpoints []string) world.Cluster {
-		asking := l
-		asking.Cluster.ID, asking.Decisions, asking.Kept = id, nil, &engine.Kept{} // a token of one cluster is not valid in another
+		asking := l.Apart(&engine.Kept{}) // a token of one cluster is not valid in another
+		asking.Cluster.ID = id
 		defer asking.Kept.Close()
 		return tasks.Survey(ctx, asking, endpoints)
 	}

@@ -187,7 +187,7 @@ func findDetours(l engine.Look, c world.Cluster, hosts []*hostReader) (_ engine.
 		}
 	}
 	dial := l.Dial
-	l.Kept, l.Decisions = nil, nil
+	l = l.Apart(nil)
 	l.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		if to, ok := detours[address]; ok {
 			return l.DialFrom(ctx, to.host, to.address)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -26,27 +27,42 @@ const (
 // areSlow is kept by cluster ID, because the probe that finds it out delays writes.
 type areSlow bool
 
-// IsLong reports whether Recall would have to read large snapshots. If they are known to be refused, it fails soon.
-func (c Cluster) IsLong(ctx context.Context, cluster world.Cluster) bool {
+// HasLarge reports whether the snapshot of one of the members is too large to be downloaded in a moment.
+func HasLarge(members ...world.Member) bool {
+	return slices.ContainsFunc(members, func(m world.Member) bool { return m.Size > Little })
+}
+
+// FindLongWork describes the comparison if Recall would have to read large snapshots.
+func (c Cluster) FindLongWork(ctx context.Context, cluster world.Cluster) (work engine.LongWork, isLong bool) {
 	k := c.newComparer(ctx, cluster)
-	isLarge := lists.Count(k.readable, func(m world.Member) bool { return m.Size > Little }) > 0
-	if _, isRecalled := k.recallLast(); len(k.readable) < 2 || !isLarge || isRecalled {
+	if !k.isLong(ctx) {
+		return work, false
+	}
+	return k.describeWork(ctx), true
+}
+
+// IsLong is FindLongWork without the description, which asks the hosts.
+func (c Cluster) IsLong(ctx context.Context, cluster world.Cluster) bool {
+	return c.newComparer(ctx, cluster).isLong(ctx)
+}
+
+// isLong is false if the snapshots are known to be refused, since the comparison then fails soon.
+func (k *comparer) isLong(ctx context.Context) bool {
+	if _, isRecalled := k.recallLast(); len(k.readable) < 2 || !HasLarge(k.readable...) || isRecalled {
 		return false
 	}
 	if _, isKnown := k.recallEqual(); isKnown {
 		return false
 	}
-	slow, isKnown := memo.Get[areSlow](c.Look.Kept, cluster.ID)
+	slow, isKnown := memo.Get[areSlow](k.Look.Kept, k.cluster.ID)
 	if !isKnown {
 		slow = areSlow(!k.areQuick(ctx, k.readable, k.loads))
-		memo.Put(c.Look.Kept, cluster.ID, slow)
+		memo.Put(k.Look.Kept, k.cluster.ID, slow)
 	}
 	return bool(slow) && k.foreseePause(ctx) == nil
 }
 
-// DescribeWork announces a comparison that IsLong.
-func (c Cluster) DescribeWork(ctx context.Context, cluster world.Cluster) engine.LongWork {
-	k := c.newComparer(ctx, cluster)
+func (k *comparer) describeWork(ctx context.Context) engine.LongWork {
 	var largest, downloaded int64
 	far, why := k.listDownloaded(ctx)
 	for _, m := range k.readable {
@@ -74,7 +90,7 @@ func (k *comparer) listDownloaded(ctx context.Context) (far []world.Member, why 
 		if errs[i] != nil {
 			far = append(far, m)
 		}
-		if errs[i] != nil && m.Size > Little {
+		if errs[i] != nil && HasLarge(m) {
 			why = errs[i]
 		}
 	}
@@ -83,42 +99,59 @@ func (k *comparer) listDownloaded(ctx context.Context) (far []world.Member, why 
 
 var errNoHost = errors.New("the hosts cannot be used")
 
-// background is a comparison that runs beside the tasks of a command. It is kept by cluster ID.
-type background struct{ ended chan struct{} }
+// background runs comparisons beside the tasks of a command, one at a time. They end with the command.
+type background struct {
+	turn
+	closed context.Context
+	close  context.CancelFunc
+}
+
+func (b *background) Close() error {
+	b.close()
+	_, err := b.take(context.Background())
+	return err
+}
+
+// findBackground returns false if the command keeps nothing.
+func (c Cluster) findBackground(cluster world.Cluster) (b *background, isKept bool) {
+	thing, isKept := c.Look.Kept.Get("comparisons of "+cluster.ID, func() io.Closer {
+		b := &background{turn: newTurn()}
+		b.closed, b.close = context.WithCancel(context.Background())
+		return b
+	})
+	return thing.(*background), isKept
+}
 
 // CompareInBackground begins a comparison, whose result AwaitForChange has. c must outlast the task, and report nothing to it.
 func (c Cluster) CompareInBackground(ctx context.Context, cluster world.Cluster) {
-	b := background{make(chan struct{})}
-	memo.Put(c.Look.Kept, cluster.ID, b)
+	b, isKept := c.findBackground(cluster)
+	release, err := b.take(ctx)
+	if err != nil || !isKept {
+		return // AwaitForChange then makes the comparison
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), snapshotTimeout)
-	c.Look.Kept.Get(fmt.Sprintf("comparison %p", b.ended), func() io.Closer { return closer(cancel) })
+	stop := context.AfterFunc(b.closed, cancel)
 	go func() {
-		defer close(b.ended)
+		defer release()
+		defer stop()
 		defer cancel()
 		_, _ = c.Compare(ctx, cluster) // Recall has both
 	}()
 }
 
-type closer context.CancelFunc
-
-func (cancel closer) Close() error {
-	cancel()
-	return nil
-}
-
 // AwaitForChange is CompareForChange, but uses a finished comparison that the command has made or is making.
 func (c Cluster) AwaitForChange(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
 	k := c.newComparer(ctx, cluster)
-	if b, hasBegun := memo.Get[background](c.Look.Kept, cluster.ID); hasBegun {
+	if b, _ := c.findBackground(cluster); len(b.turn) > 0 {
 		k.mayExtend = c.Look.Extend != nil
 		k.extend(progress.AtSlowRate(2 * int64(len(k.readable)) * LargestInUse(k.readable)))
 		k.say("waiting for the comparison of the members' data")
 		defer k.say("")
-		select {
-		case <-b.ended:
-		case <-ctx.Done():
-			return k.newComparison(), ctx.Err()
+		release, err := b.take(ctx)
+		if err != nil {
+			return k.newComparison(), err
 		}
+		release()
 	}
 	if last, isRecalled := k.recallLast(); isRecalled && last.err == nil && len(k.listUnread(last.Comparison)) == 0 {
 		return last.Comparison, nil

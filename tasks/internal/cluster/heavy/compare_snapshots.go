@@ -39,8 +39,7 @@ type snapshotComparison struct {
 	result *Comparison
 	sound  map[string]*etcddb.Digest // by member ID; they are intact, and have the revision
 
-	// Downloads take turns, since each would make the others slower. The next fields belong to the one whose turn it is.
-	turn        chan struct{}
+	downloads turn // the next fields belong to the download whose turn it is
 	begun, said time.Time
 	done, total int64 // bytes of the downloads; done has the finished ones
 }
@@ -58,7 +57,7 @@ func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
 
 // compareSnapshotsOnce takes the digests that are known, which have one revision.
 func (k *comparer) compareSnapshotsOnce(ctx context.Context, known map[string]*etcddb.Digest) (*Comparison, error) {
-	c := &snapshotComparison{comparer: k, result: k.newComparison(), sound: map[string]*etcddb.Digest{}, turn: make(chan struct{}, 1)}
+	c := &snapshotComparison{comparer: k, result: k.newComparison(), sound: map[string]*etcddb.Digest{}, downloads: newTurn()}
 	c.result.OfSnapshots, c.result.Digests = true, map[string]*etcddb.Digest{}
 	for id, d := range known {
 		c.sound[id], c.result.Digests[id], c.result.Revision = d, d, d.Revision
@@ -158,7 +157,7 @@ func (c *snapshotComparison) readMember(ctx context.Context, m world.Member, giv
 		}
 	}
 	if _, got.err = c.ReadRevision(ctx, m); got.err == nil { // the member then has all that the others had before
-		got.Digest, got.err = c.readDigest(ctx, m, c.result.Revision, c.downloadInTurn(m, giveUp))
+		got.Digest, got.err = c.readDigest(ctx, m, c.result.Revision, c.downloads.queue(c.downloadInTime(m, giveUp)))
 	}
 	switch {
 	case errors.Is(got.err, conn.ErrNotPermitted):
@@ -169,14 +168,9 @@ func (c *snapshotComparison) readMember(ctx context.Context, m world.Member, giv
 	return got
 }
 
-func (c *snapshotComparison) downloadInTurn(m world.Member, giveUp context.CancelCauseFunc) download {
+// downloadInTime calls giveUp if the downloads cannot end in the time that is left.
+func (c *snapshotComparison) downloadInTime(m world.Member, giveUp context.CancelCauseFunc) download {
 	return func(ctx context.Context, transfer func(context.Context, Progress) error) error {
-		select {
-		case c.turn <- struct{}{}:
-			defer func() { <-c.turn }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 		if c.prefersHost(m) { // its host has failed
 			c.total += m.Size
 		}

@@ -43,16 +43,7 @@ func (s *Saved) readDigest(ctx context.Context) (*etcddb.Digest, error) {
 		return nil, err
 	}
 	defer snapshot.Close() // nothing was written
-	scratch, err := openScratch()
-	if err != nil {
-		return nil, err
-	}
-	defer scratch.close()
-	condensed, err := etcddb.Condense(snapshot, scratch)
-	if err != nil {
-		return nil, err
-	}
-	return condensed.Digest(ctx, s.Revision)
+	return digestStream(ctx, s.Revision, func(consume func(io.Reader) error) error { return consume(snapshot) })
 }
 
 // DigestRequest may be sent to a process on a host.
@@ -61,19 +52,26 @@ type DigestRequest struct {
 	Quota    int64 `json:"quota"` // see WithinQuota
 }
 
-// ReadDigest sums up a snapshot of the member that cc leads to. It keeps only the keys and checksums, in a file without a name.
+// ReadDigest sums up a snapshot of the member that cc leads to.
 func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, report Progress) (*etcddb.Digest, error) {
+	return digestStream(ctx, q.Revision, func(consume func(io.Reader) error) error {
+		return WithinQuota(ctx, cc, q.Quota, report, func(ctx context.Context, p Permit, report Progress) error {
+			return p.Read(ctx, cc, report, consume)
+		})
+	})
+}
+
+// digestStream sums up the last snapshot that read hands over. It keeps only keys and checksums, in a file without a name.
+func digestStream(ctx context.Context, revision int64, read func(consume func(io.Reader) error) error) (*etcddb.Digest, error) {
 	scratch, err := openScratch()
 	if err != nil {
 		return nil, err
 	}
 	defer scratch.close()
 	var condensed *etcddb.Condensed
-	err = WithinQuota(ctx, cc, q.Quota, report, func(ctx context.Context, p Permit, report Progress) error {
-		return p.Read(ctx, cc, report, func(snapshot io.Reader) (err error) {
-			condensed, err = etcddb.Condense(snapshot, scratch)
-			return err
-		})
+	err = read(func(snapshot io.Reader) (err error) {
+		condensed, err = etcddb.Condense(snapshot, scratch)
+		return err
 	})
 	if errors.As(err, new(*fs.PathError)) {
 		return nil, engine.Tag(err, ErrNoRoom)
@@ -81,7 +79,7 @@ func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, repor
 	if err != nil {
 		return nil, err
 	}
-	return condensed.Digest(ctx, q.Revision)
+	return condensed.Digest(ctx, revision)
 }
 
 // Examine checks a member's database, as etcddb.Database.Check does.
@@ -128,7 +126,7 @@ func (c Cluster) readDigest(ctx context.Context, m world.Member, revision int64,
 	return d, err
 }
 
-func (c Cluster) prefersHost(m world.Member) bool { return c.Hosts != nil && m.Size > Little }
+func (c Cluster) prefersHost(m world.Member) bool { return c.Hosts != nil && HasLarge(m) }
 
 // Read opens the transfer, and gives it to consume. It ends if the member sends nothing for a minute.
 func (p Permit) Read(ctx context.Context, cc *grpc.ClientConn, report Progress, consume func(snapshot io.Reader) error) error {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
-	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -94,17 +93,13 @@ func (c Cluster) DigestPair(ctx context.Context, members [2]world.Member, mayRec
 		return mayRecall && d != nil && (d.Damage != nil || d.Report.Last >= d.Revision)
 	}
 	if !isUsable(digests[0]) || !isUsable(digests[1]) {
-		var downloading sync.Mutex
+		downloads := newTurn()
 		for i, got := range lists.MapParallel(members[:], func(m world.Member) (got reading) {
 			revision, err := c.ReadRevision(ctx, m)
 			if err != nil {
 				return reading{err: err}
 			}
-			got.Digest, got.err = c.readDigest(ctx, m, revision, func(ctx context.Context, transfer func(context.Context, Progress) error) error {
-				downloading.Lock()
-				defer downloading.Unlock()
-				return c.downloadAlone(m)(ctx, transfer)
-			})
+			got.Digest, got.err = c.readDigest(ctx, m, revision, downloads.queue(c.downloadAlone(m)))
 			return got
 		}) {
 			digests[i], err = got.Digest, cmp.Or(err, got.err)

@@ -46,8 +46,8 @@ func (m memberToSave) String() string {
 // chooseWay returns l. With direct, it leaves out the routes and the connections to the inventory's members.
 func (a saveArgs) chooseWay(l engine.Look) engine.Look {
 	if plans.ValueOr(a.Direct, false) && l.Host != nil {
-		l.Dial, l.Kept, l.Decisions = l.Host.Dial, nil, nil
-		l.Cluster.PeerURLs = nil
+		l = l.Apart(nil)
+		l.Dial, l.Cluster.PeerURLs = l.Host.Dial, nil
 	}
 	return l
 }

@@ -72,8 +72,8 @@ func (a *clusterAccess) look(ctx context.Context) (engine.Look, func(), error) {
 	defer a.following.Unlock()
 	// An error means that the recorder's directory cannot be written, which the next segment reports.
 	l.Cluster, _ = a.origin.FollowRestores(l.Cluster, a.dir, func(id string, endpoints []string) world.Cluster {
-		asking := l
-		asking.Cluster.ID, asking.Decisions, asking.Kept = id, nil, &engine.Kept{} // the recorder must not get the token of another cluster
+		asking := l.Apart(&engine.Kept{}) // the recorder must not get the token of another cluster
+		asking.Cluster.ID = id
 		defer asking.Kept.Close()
 		return tasks.Survey(ctx, asking, endpoints)
 	})
