@@ -22,8 +22,8 @@ type runWalk struct {
 	prefix  string       // of addresses
 	back    *wayBackWalk // nil unless the program is a way back, or is called by one
 
-	caller next.Caller
-	runsNothingAgain   bool // see mayRunAgain
+	caller           next.Caller
+	runsNothingAgain bool // see mayRunAgain
 }
 
 func (w *runWalk) newPhase(ph *engine.Phase) *runPhase {

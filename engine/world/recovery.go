@@ -271,11 +271,12 @@ type Restoring struct {
 	Sum            string // SHA-256 of the snapshot
 	Token          string
 	InitialCluster string
+	Digest         string `json:",omitempty"` // of the restored data; "" if none was computed
 }
 
 // SameRestore is Q15: all members of the new cluster are restored from the same
 // snapshot, with the same initial cluster and the same token, which was never used
-// before.
+// before. Their data has the same digest.
 func SameRestore(all []Restoring, used []string) Verdict {
 	q := Check{ID: "Q15", Holds: true}
 	if len(all) == 0 {
@@ -300,7 +301,12 @@ func SameRestore(all []Restoring, used []string) Verdict {
 		q.Holds = false
 		q.Text = fmt.Sprintf("%s is restored with %s", r.Host, what)
 		q.Help = "restore all members from the same snapshot, with the same initial cluster and the same new token; otherwise they do not form one cluster, or mix with the old one"
-		break
+		return Verdict{Checks: []Check{q}}
+	}
+	digested := lists.Filter(all, func(r Restoring) bool { return r.Digest != "" })
+	if other := lists.Find(digested, func(r Restoring) bool { return r.Digest != digested[0].Digest }); other != nil {
+		q.Holds, q.Text = false, fmt.Sprintf("the restored data on %s differs from that on %s, although both had the same snapshot", other.Host, digested[0].Host)
+		q.Help = "check the disks and the memory of these hosts. Then abort the run, and restore again"
 	}
 	return Verdict{Checks: []Check{q}}
 }

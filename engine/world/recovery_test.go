@@ -141,6 +141,15 @@ func TestSameRestore(t *testing.T) {
 			t.Errorf("%+v, used %v: got %v, want %v", two, used, got, want)
 		}
 	})
+	digested := func(digests ...string) (all []Restoring) {
+		for _, digest := range digests {
+			all = append(all, Restoring{Token: "t", Digest: digest})
+		}
+		return all
+	}
+	if !SameRestore(digested("", "a", "a"), nil).OK() || SameRestore(digested("", "a", "b"), nil).OK() {
+		t.Error("want a refusal only for two digests that differ")
+	}
 	if SameRestore(nil, nil).OK() || SameRestore([]Restoring{{Host: "a"}}, nil).OK() {
 		t.Error("nothing, or no token, is restored alike")
 	}

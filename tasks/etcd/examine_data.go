@@ -123,15 +123,13 @@ func compareLittleData(ctx context.Context, a *access.Cluster, c world.Cluster) 
 // describeComparison returns its result in words.
 func describeComparison(h *heavy.Comparison, c world.Cluster) string {
 	switch {
-	case len(h.Missing) > 0 && h.OfSnapshots:
+	case len(h.Missing) > 0 && h.Method == heavy.OfSnapshots:
 		return "the data of " + joinLabels(c, h.Missing, ", ") + " was not compared"
 	case len(h.Missing) > 0:
 		return "no HashKV from " + joinLabels(c, h.Missing, ", ")
-	case h.AllEqual() && h.OfSnapshots:
-		return fmt.Sprintf("snapshots equal at revision %d", h.Revision)
 	case h.AllEqual():
-		return fmt.Sprintf("HashKV equal at revision %d", h.Revision)
-	case h.OfSnapshots:
+		return fmt.Sprintf("%s equal at revision %d", h.Method, h.Revision)
+	case h.Method == heavy.OfSnapshots:
 		return fmt.Sprintf("snapshots differ at revision %d", h.Revision)
 	}
 	return fmt.Sprintf("HashKV differs at revision %d", h.Revision)

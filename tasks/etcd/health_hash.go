@@ -42,7 +42,7 @@ func compareForHealth(ctx context.Context, a *access.Cluster, c world.Cluster) (
 		return nil, err
 	case errors.Is(err, conn.ErrNotPermitted), errors.Is(err, context.DeadlineExceeded), ctx.Err() != nil:
 		return h, cmp.Or(err, ctx.Err())
-	case h.OfSnapshots && h.AreAnswersEqual():
+	case h.Method == heavy.OfSnapshots && h.AreAnswersEqual():
 		return h, err
 	}
 	return h, nil

@@ -76,9 +76,9 @@ func TestDescribeComparison(t *testing.T) {
 		{heavy.Comparison{Revision: 7, By: by(one, heavy.Sum{Hash: 9, Compact: 2})}, "HashKV differs at revision 7"},
 		{heavy.Comparison{Revision: 7, By: by(one, heavy.Sum{Hash: 1, Compact: 3})}, "HashKV differs at revision 7"},
 		{heavy.Comparison{Revision: 7, By: onlyA, Missing: []string{"b"}}, "no HashKV from b"},
-		{heavy.Comparison{OfSnapshots: true, By: by(one, one)}, "snapshots equal at revision 0"},
-		{heavy.Comparison{OfSnapshots: true, By: by(one, heavy.Sum{})}, "snapshots differ at revision 0"},
-		{heavy.Comparison{OfSnapshots: true, By: onlyA, Missing: []string{"b"}}, "the data of b was not compared"},
+		{heavy.Comparison{Method: heavy.OfSnapshots, By: by(one, one)}, "snapshots equal at revision 0"},
+		{heavy.Comparison{Method: heavy.OfSnapshots, By: by(one, heavy.Sum{})}, "snapshots differ at revision 0"},
+		{heavy.Comparison{Method: heavy.OfSnapshots, By: onlyA, Missing: []string{"b"}}, "the data of b was not compared"},
 	} {
 		cluster := world.Cluster{Members: []world.Member{{ID: "a", Name: "a"}, {ID: "b", Name: "b"}}}
 		if got := describeComparison(&c.h, cluster); got != c.want {

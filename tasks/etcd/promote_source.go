@@ -51,13 +51,18 @@ func precheckPromote(ctx context.Context, l engine.Look, a PromoteArgs, w *world
 	}
 	copied, isDecided := deferredCopy.Get(l, nameLearner(learner.PeerURLs))
 	if !isDecided {
-		copied.IsDue = heavy.HasLarge(w.Cluster.Members...)
+		copied = judgeUnknownCopy(w.Cluster)
 	}
+	deferredCopy.Set(l, nameLearner(learner.PeerURLs), copied)
 	if !copied.IsDue {
 		return nil
 	}
-	deferredCopy.Set(l, nameLearner(learner.PeerURLs), copied)
 	return announcePause(ctx, l, a.Reach, w.Cluster)
+}
+
+// judgeUnknownCopy decides on a learner that another run has added. Only large voters may not have been compared then.
+func judgeUnknownCopy(c world.Cluster) learnerCopy {
+	return learnerCopy{IsDue: heavy.HasLarge(c.Members...)}
 }
 
 // checkCopiedSource finishes the comparison before a learner is promoted, if that is due.
@@ -65,12 +70,12 @@ func checkCopiedSource(ctx context.Context, h engine.Hands, acc *access.Cluster,
 	if learner == nil {
 		return nil
 	}
-	copied, _ := deferredCopy.Get(h.Look, nameLearner(learner.PeerURLs))
-	if !copied.IsDue {
+	copied, isDecided := deferredCopy.Get(h.Look, nameLearner(learner.PeerURLs))
+	if isDecided && !copied.IsDue {
 		return nil
 	}
 	c, err := surveyKnown(ctx, acc)
-	if err != nil {
+	if err != nil || (!isDecided && !judgeUnknownCopy(c).IsDue) {
 		return err
 	}
 	err = settleSource(ctx, acc, c, func(ctx context.Context, c world.Cluster) (*heavy.Comparison, error) {

@@ -314,9 +314,9 @@ type planWalk struct {
 	prefix    string // of addresses: "" or `task.join["b"]/`
 	depth     int
 	number    int
-	perhaps   bool     // whether the program runs at all is not known
-	inWayBack bool     // see next.Walk
-	caller next.Caller
+	perhaps   bool // whether the program runs at all is not known
+	inWayBack bool // see next.Walk
+	caller    next.Caller
 }
 
 // position returns the walk as the decisions see it.

@@ -138,7 +138,7 @@ func (s *marked) expectNoMark(after string, dirs ...string) {
 }
 
 // mayStay matches the present and old data of members, and the snapshots that a plan announces.
-var mayStay = regexp.MustCompile(`/var/lib/etcd(-moved|/default|\.before-[^/]+)?/member(\.moved-[^/]+)?/(wal/[^/]+|snap/db)$|/var/lib/etcd_backup/[^/]+\.db$`)
+var mayStay = regexp.MustCompile(`/var/lib/etcd(-moved|/default|\.(before|removed)-[^/]+|_backup/[^/]+)?/member(\.moved-[^/]+)?/(wal|snap)/[^/]+$|/var/lib/etcd_backup/[^/]+\.db$`)
 
 // expectOnlyMemberData looks at the hosts.
 func (s *marked) expectOnlyMemberData(after string) {

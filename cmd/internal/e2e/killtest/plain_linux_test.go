@@ -200,3 +200,22 @@ func TestPlainDataOfRecovery(t *testing.T) {
 	}
 	s.tryJob(`^P4 .*task\.restore\[`, "recover-quorum-v3", "--var", "lost=demo-etcd-2,demo-etcd-3", "--confirm", "lose 0 revisions or more", "--confirm", "lose 0 revisions")
 }
+
+func TestPlainDataOfMove(t *testing.T) {
+	t.Parallel()
+	s := newMarkedOn(t, sandbox.Options{Members: 1, Spares: 1})
+	s.tryJob(`^P4 .*task\.add$`, "move-cluster", "--var", "to=demo-etcd-2", "--var", "wait_for_clients=1m", "--var", "ignore_clients="+filepath.Base(os.Args[0]))
+}
+
+// TestPlainDataOfV2 has the value in both stores. The job also runs join-member-v2.
+func TestPlainDataOfV2(t *testing.T) {
+	t.Parallel()
+	etcd := programtest.Etcd(t, "3.4")
+	s := newMarkedOn(t, sandbox.Options{Members: 3, API: 2, Etcd: etcd})
+	v := &v2{s: s.scenario, etcdctl: filepath.Join(filepath.Dir(etcd), "etcdctl")}
+	s.check(v.ctl("demo-etcd-1", "set", "/marked", s.mark))
+	s.check(nil, s.box.StopHost(s.context(), "demo-etcd-3"))
+	s.check(nil, s.box.Wreck(s.context(), "demo-etcd-2"))
+	s.tryJob(`^P4 task\.backup`, "force-new-cluster-v2", "--var", "survivor=demo-etcd-1", "--var", "lost=demo-etcd-3", "--var", "rejoin=demo-etcd-2",
+		"--confirm", "demo goes on with demo-etcd-1")
+}

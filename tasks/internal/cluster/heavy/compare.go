@@ -16,7 +16,7 @@ import (
 
 // Compare compares the data of the voters in a way that clients do not notice: by HashKV if each member hashes quickly,
 // and else by their snapshots. It does not repeat an equal comparison of this command, unless a member was added or
-// restarted since.
+// restarted since. Members that the command has just restored need neither: see NoteRestored.
 //
 // The result is never nil. A voter that does not serve is only Missing. The error says why the comparison of the other
 // voters is unfinished; it wraps conn.ErrNotPermitted if a permission is missing, and may wrap ErrNoHarmlessWay.
@@ -128,6 +128,9 @@ func (k *comparer) compareHarmlessly(ctx context.Context) (*Comparison, error) {
 		h.add(k.readable[0].ID, Sum{})
 		return h, nil
 	}
+	if h, isProven := k.compareRestored(ctx); isProven {
+		return h, nil
+	}
 	if !k.areQuick(ctx, k.readable, k.loads) {
 		return k.compareSnapshots(ctx)
 	}
@@ -147,7 +150,7 @@ func (k *comparer) explainUnfinished(h *Comparison, cause error) error {
 		return nil
 	case errors.Is(cause, context.Canceled), errors.Is(cause, conn.ErrNotPermitted):
 		return cause
-	case h.OfSnapshots:
+	case h.Method == OfSnapshots:
 		return fmt.Errorf("the data of %s was not compared, because %w", prose.List(unread), cause)
 	}
 	return fmt.Errorf("no HashKV from %s (%w)", prose.List(unread), cause)

@@ -17,9 +17,9 @@ import (
 // equalMembers is the last comparison in which all readable voters had the same data. They keep having it, because they
 // apply the same raft log. Only a restart lets a member load other data.
 type equalMembers struct {
-	ofSnapshots bool
-	started     map[string]float64        // Load.Started, by member ID
-	digests     map[string]*etcddb.Digest // likewise; nil after a comparison by HashKV
+	method  Method
+	started map[string]float64        // Load.Started, by member ID
+	digests map[string]*etcddb.Digest // likewise; nil after a comparison by HashKV
 }
 
 // keptForCommand returns what all steps of the command share.
@@ -31,7 +31,7 @@ func (c Cluster) keptForCommand() *engine.Kept {
 }
 
 func (k *comparer) rememberEqual(h *Comparison) {
-	equal := equalMembers{ofSnapshots: h.OfSnapshots}
+	equal := equalMembers{method: h.Method}
 	if len(k.listUnread(h)) == 0 && h.AreAnswersEqual() {
 		equal.started, equal.digests = map[string]float64{}, h.Digests
 		for id, load := range k.loads() {
@@ -50,7 +50,7 @@ func (k *comparer) recallEqual() (h *Comparison, isKnown bool) {
 		return nil, false
 	}
 	h = k.newComparison()
-	h.OfSnapshots, h.Digests = equal.ofSnapshots, equal.digests
+	h.Method, h.Digests = equal.method, equal.digests
 	for _, m := range k.readable {
 		h.add(m.ID, Sum{})
 	}
@@ -116,7 +116,7 @@ func (k *comparer) recallLast() (_ lastComparison, isRecalled bool) {
 	if !isKnown {
 		return last, false
 	}
-	own := lastComparison{Comparison: &Comparison{Revision: last.Revision, OfSnapshots: last.OfSnapshots, By: map[string]Sum{}, Digests: last.Digests}}
+	own := lastComparison{Comparison: &Comparison{Revision: last.Revision, Method: last.Method, By: map[string]Sum{}, Digests: last.Digests}}
 	for _, m := range k.cluster.Members {
 		got, hasAnswered := last.By[m.ID]
 		switch {

@@ -39,7 +39,7 @@ type snapshotComparison struct {
 	result *Comparison
 	sound  map[string]*etcddb.Digest // by member ID; they are intact, and have the revision
 
-	downloads turn // the next fields belong to the download whose turn it is
+	downloads   turn // the next fields belong to the download whose turn it is
 	begun, said time.Time
 	done, total int64 // bytes of the downloads; done has the finished ones
 }
@@ -58,7 +58,7 @@ func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
 // compareSnapshotsOnce takes the digests that are known, which have one revision.
 func (k *comparer) compareSnapshotsOnce(ctx context.Context, known map[string]*etcddb.Digest) (*Comparison, error) {
 	c := &snapshotComparison{comparer: k, result: k.newComparison(), sound: map[string]*etcddb.Digest{}, downloads: newTurn()}
-	c.result.OfSnapshots, c.result.Digests = true, map[string]*etcddb.Digest{}
+	c.result.Method, c.result.Digests = OfSnapshots, map[string]*etcddb.Digest{}
 	for id, d := range known {
 		c.sound[id], c.result.Digests[id], c.result.Revision = d, d, d.Revision
 	}

@@ -74,8 +74,8 @@ func TestOnlyQuickHashesAreSent(t *testing.T) {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			test.change(c)
 			h := c.compareEqual(t)
-			if !slices.Equal(c.hashed, test.hashed) || c.mostHashing > 1 || h.OfSnapshots != test.ofSnapshots {
-				t.Errorf("got hashes of %v, %d at once, and of snapshots: %t; want %v, and %t", c.hashed, c.mostHashing, h.OfSnapshots, test.hashed, test.ofSnapshots)
+			if !slices.Equal(c.hashed, test.hashed) || c.mostHashing > 1 || (h.Method == OfSnapshots) != test.ofSnapshots {
+				t.Errorf("got hashes of %v, %d at once, by %s; want %v, and snapshots: %t", c.hashed, c.mostHashing, h.Method, test.hashed, test.ofSnapshots)
 			}
 		})
 	}
@@ -103,7 +103,7 @@ func TestDifferenceIsFound(t *testing.T) {
 					}
 					c.members[odd].rows = change(c.members[odd].rows)
 					h, err := c.Compare(t.Context(), c.surveyed)
-					if want := []string{fmt.Sprint(odd + 1)}; err != nil || !slices.Equal(h.Outliers(), want) || h.OfSnapshots != isEvicted {
+					if want := []string{fmt.Sprint(odd + 1)}; err != nil || !slices.Equal(h.Outliers(), want) || (h.Method == OfSnapshots) != isEvicted {
 						t.Errorf("got %+v and %v, want that only %s differs", h, err, want)
 					}
 				})

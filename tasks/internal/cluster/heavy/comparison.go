@@ -12,12 +12,24 @@ import (
 // Comparison has a hash of the data of each voter.
 type Comparison struct {
 	Revision int64
-	// OfSnapshots says that the hashes are not HashKV, but were computed from snapshots.
-	OfSnapshots bool
-	By          map[string]Sum // by member ID
-	Missing     []string       // IDs of the voters that have no hash, sorted
+	Method   Method
+	By       map[string]Sum // by member ID
+	Missing  []string       // IDs of the voters that have no hash, sorted
 	// Digests has what these snapshots have shown, by member ID.
 	Digests map[string]*etcddb.Digest
+}
+
+// Method is where the hashes of a comparison come from.
+type Method int
+
+const (
+	OfHashKV Method = iota
+	OfSnapshots
+	OfRestore // the digests of the restored data, and the number of keys afterwards
+)
+
+func (m Method) String() string {
+	return [...]string{"HashKV", "snapshots", "restored data and number of keys"}[m]
 }
 
 // Sum is the hash of one voter.
@@ -39,10 +51,7 @@ func (h *Comparison) listSound() []string {
 
 // DescribeMethod says in a few words what was compared.
 func (h *Comparison) DescribeMethod() string {
-	if h.OfSnapshots {
-		return fmt.Sprintf("snapshots at revision %d", h.Revision)
-	}
-	return fmt.Sprintf("HashKV at revision %d", h.Revision)
+	return fmt.Sprintf("%s at revision %d", h.Method, h.Revision)
 }
 
 // AreAnswersEqual reports whether the voters that have a hash all have the same. That holds also if none has one.
@@ -105,7 +114,7 @@ func (h *Comparison) KeepComparable() *Comparison {
 			largest = group
 		}
 	}
-	kept := &Comparison{Revision: h.Revision, OfSnapshots: h.OfSnapshots, By: map[string]Sum{}, Missing: lists.Union(h.Missing, lists.Without(hashed, largest...))}
+	kept := &Comparison{Revision: h.Revision, Method: h.Method, By: map[string]Sum{}, Missing: lists.Union(h.Missing, lists.Without(hashed, largest...))}
 	for id, got := range h.By {
 		if !slices.Contains(kept.Missing, id) {
 			kept.By[id] = got

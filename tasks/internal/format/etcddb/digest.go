@@ -5,10 +5,12 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"hash/maphash"
 	"io"
 	"maps"
+	"os"
 	"slices"
 )
 
@@ -163,4 +165,28 @@ func compareFirst(a, b []Part) int {
 		return len(b) - len(a)
 	}
 	return bytes.Compare(a[0].From, b[0].From)
+}
+
+// SumFile returns a checksum of all rows of a database on this machine that nobody writes. It checks them as Database.Check does.
+func SumFile(ctx context.Context, path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close() // nothing was written
+	info, err := f.Stat()
+	if err != nil {
+		return "", err
+	}
+	db, err := Open(f, info.Size(), path)
+	if err != nil {
+		return "", err
+	}
+	var rows int
+	var sum uint32
+	_, err = db.Check(ctx, io.Discard, func(r Row) error {
+		rows, sum = rows+1, crc32.Update(sum, castagnoli, r.Entry)
+		return nil
+	})
+	return fmt.Sprintf("%d:%08x", rows, sum), err
 }

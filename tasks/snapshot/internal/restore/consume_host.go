@@ -49,7 +49,7 @@ func consumeOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (pro
 	}
 	m, isPending := q.readOwnMarker(filepath.Join(dir, pendingMarkerName))
 	if _, err := os.Lstat(file); isPending && errors.Is(err, fs.ErrNotExist) {
-		return m, completeDatabase(dir, m)
+		return q.complete(ctx, dir, m)
 	}
 	discard := func() error { return errors.Join(os.RemoveAll(dir), os.RemoveAll(log)) }
 	if err := discard(); err != nil {
@@ -68,7 +68,7 @@ func consumeOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (pro
 		}
 		return restoreOnHost(ctx, root, q)
 	}
-	return m, completeDatabase(dir, m)
+	return q.complete(ctx, dir, m)
 }
 
 // lockDirectory waits for an exclusive lock of a directory, which ends with this process at the latest.
@@ -135,7 +135,28 @@ func (q restoreRequest) restoreStandIn(ctx context.Context, root onhost.Root) (m
 	return m, localdisk.WriteDurably(filepath.Join(dir, pendingMarkerName), m)
 }
 
-// completeDatabase is step 3.
+// complete is step 3.
+func (q restoreRequest) complete(ctx context.Context, dir string, m provenance.Marker) (_ provenance.Marker, err error) {
+	if err := completeDatabase(dir, m); err != nil {
+		return m, err
+	}
+	if m.Digest, err = q.digest(ctx, dir); err != nil {
+		return m, err
+	}
+	pending := filepath.Join(dir, pendingMarkerName)
+	if q.Digests {
+		text, _ := json.MarshalIndent(m, "", "  ") // it has only texts and numbers
+		if err := journal.ReplaceFile(pending, append(text, '\n')); err != nil {
+			return m, err
+		}
+	}
+	if err := os.Rename(pending, filepath.Join(dir, provenance.MarkerName)); err != nil {
+		return m, err
+	}
+	return m, journal.SyncDir(dir)
+}
+
+// completeDatabase turns the snapshot into the restored database.
 func completeDatabase(dir string, m provenance.Marker) error {
 	database, standIn := filepath.Join(dir, ondisk.DatabaseFile), filepath.Join(dir, standInName)
 	// After a power failure, the changed file must not be found under the name of the snapshot.
@@ -162,11 +183,5 @@ func completeDatabase(dir string, m provenance.Marker) error {
 			return err
 		}
 	}
-	if err := journal.SyncDir(filepath.Dir(database)); err != nil {
-		return err
-	}
-	if err := os.Rename(filepath.Join(dir, pendingMarkerName), filepath.Join(dir, provenance.MarkerName)); err != nil {
-		return err
-	}
-	return journal.SyncDir(dir)
+	return journal.SyncDir(filepath.Dir(database))
 }

@@ -109,7 +109,10 @@ func TestConsumeEqualsCopy(t *testing.T) {
 					func() error { return os.Truncate(database, sent.Size()-etcddb.SumSize) },
 					func() error { return dbfile.TakeOver(database, standIn) },
 					func() error { return os.Remove(standIn) },
-					func() error { return completeDatabase(staging, q.Marker) },
+					func() error {
+						_, err := q.complete(t.Context(), staging, q.Marker)
+						return err
+					},
 				}
 				for _, step := range steps[:done] {
 					c.must(step())

@@ -26,6 +26,7 @@ const pendingMarkerName = "RESTORING.json"
 func sameRequest(m, o provenance.Marker) bool {
 	m.Revision, o.Revision = 0, 0
 	m.Path, o.Path = "", ""
+	m.Digest, o.Digest = "", ""
 	equal := slices.Equal(m.PeerURLs, o.PeerURLs)
 	m.PeerURLs, o.PeerURLs = nil, nil
 	return equal && m.Format == provenance.MarkerFormat && m.Format == o.Format && fmt.Sprint(m) == fmt.Sprint(o)

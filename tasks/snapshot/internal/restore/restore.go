@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
@@ -353,8 +354,9 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 		}
 	}
 	isInUsersFolder := s.Parent.Owner != "root" && s.Parent.Owner == h.Cluster.User
-	canBecomeUser := isInUsersFolder && t.Fits() == nil // see owner.Workplace
-	needsVerb := a.memberOnly(h.Cluster) || consumes || canBecomeUser
+	canBecomeUser := isInUsersFolder && t.Fits() == nil          // see owner.Workplace
+	digests := s.Snapshot.Size > heavy.Little && t.Fits() == nil // small members are compared in a moment after their start
+	needsVerb := a.memberOnly(h.Cluster) || consumes || canBecomeUser || digests
 	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !needsVerb
 	if !own {
 		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
@@ -367,7 +369,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 	q := restoreRequest{
 		Marker: want, Staging: build, StagingLog: a.stagingLog(h.Cluster, h.RunID), Unhashed: a.SkipHashCheck, ServerVersion: plans.ValueOr(a.ServerVersion, ""),
 	}
-	q.LastRevision = plans.ValueOr(a.LastRevision, 0)
+	q.LastRevision, q.Digests = plans.ValueOr(a.LastRevision, 0), digests
 	q.Checked = want.Size >= memo.Large && snapfile.FindChecked(ctx, h.Look, a.Snapshot, a.SkipHashCheck) != nil
 	q.Workplace = owner.Workplace{Dir: path.Dir(a.DataDir), User: h.Cluster.User}
 	if a.memberOnly(h.Cluster) {
@@ -460,6 +462,7 @@ type restoreRequest struct {
 	MemberTo      string            `json:"member_to,omitempty"`   // where the directory member is moved in the end; "" leaves it in Staging
 	Unhashed      bool              `json:"unhashed"`
 	Checked       bool              `json:"checked,omitempty"` // the snapshot is known to be intact
+	Digests       bool              `json:"digests,omitempty"` // the marker gets a digest
 	ServerVersion string            `json:"server_version"`
 	LastRevision  int64             `json:"last_revision"`
 	Workplace     owner.Workplace   `json:"workplace,omitzero"`

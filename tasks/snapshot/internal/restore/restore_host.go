@@ -58,6 +58,9 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m p
 	if err := checkDatabase(&m, filepath.Join(dir, ondisk.DatabaseFile), q); err != nil {
 		return m, err
 	}
+	if m.Digest, err = q.digest(ctx, dir); err != nil {
+		return m, err
+	}
 	if err := errors.Join(syncTree(log), journal.SyncDir(filepath.Dir(log)), syncTree(dir)); err != nil {
 		return m, err
 	}
@@ -77,6 +80,14 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m p
 		}
 	}
 	return m, journal.SyncDir(filepath.Dir(dir))
+}
+
+// digest returns Marker.Digest for a new data directory.
+func (q restoreRequest) digest(ctx context.Context, dir string) (string, error) {
+	if !q.Digests {
+		return "", nil
+	}
+	return etcddb.SumFile(ctx, filepath.Join(dir, ondisk.DatabaseFile))
 }
 
 // open opens the snapshot. One that is packed is unpacked on the disk of the new data.

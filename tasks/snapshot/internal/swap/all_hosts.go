@@ -80,7 +80,7 @@ func readRestoring(ctx context.Context, l engine.Look, a swapArgs, host string) 
 			return nil, err
 		}
 		if err == nil && ok && m.Run == l.RunID {
-			return []world.Restoring{{Host: host, Sum: m.Sum, Token: m.Token, InitialCluster: m.InitialCluster}}, nil
+			return []world.Restoring{{Host: host, Sum: m.Sum, Token: m.Token, InitialCluster: m.InitialCluster, Digest: m.Digest}}, nil
 		}
 	}
 	return nil, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/layout"
@@ -73,6 +74,7 @@ type swapState struct {
 	Recounted  []recount            `json:"recounted,omitempty"`
 
 	omitted world.Verdict
+	marker  provenance.Marker // of the restored directory
 }
 
 func (a swapArgs) dataDir(c engine.Cluster) string { return plans.ValueOr(a.DataDir, c.DataDir) }
@@ -118,6 +120,7 @@ func (a swapArgs) observeOwnHost(ctx context.Context, l engine.Look) (s swapStat
 	if err != nil {
 		return s, err
 	}
+	s.marker = m
 	s.Whole = ok && m.Run == l.RunID && m.WALDir == plans.ValueOr(a.WALDir, "")
 	s.Ours, err = provenance.IsRestoredBy(ctx, l.Host, dir, l.RunID)
 	return s, err
@@ -226,6 +229,7 @@ func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (sw
 	if err := layout.ShareOwner(ctx, h.Host, dir, s.Restored); err != nil {
 		return r, err
 	}
+	heavy.NoteRestored(h.Look, s.marker.MemberID, s.marker.Digest)
 	var renames [][2]string
 	if log, ok := a.logPlace(dir, h.RunID); ok && s.Log != nil {
 		renames = log.renames(*s.Log)
