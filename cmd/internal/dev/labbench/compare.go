@@ -36,7 +36,7 @@ func (c *cluster) measureCompare(ctx context.Context, s setup) (jobs []job, err 
 	size := fmt.Sprintf(", %d MB", s.OutageMB)
 	check := turns{
 		Title: "`check --hash`" + size, Script: "snapshot.sh", Args: s.args("check", "--hash"), MayFindFaults: true,
-		Before: evictAfter(c.firstLeads), After: prints("", "Not compared"),
+		Watch: s.watchMemory, Before: evictAfter(c.firstLeads), After: prints("", "Not compared"),
 	}
 	differing := turns{
 		Title: "the same with one differing value", Args: check.Args, MayFindFaults: true,

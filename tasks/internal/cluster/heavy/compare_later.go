@@ -20,7 +20,7 @@ import (
 
 // The bytes that a comparison usually reads in a second, on each host at once or through the operator's link.
 const (
-	hostRate     = 200e6
+	hostRate     = 100e6
 	downloadRate = 25e6
 )
 

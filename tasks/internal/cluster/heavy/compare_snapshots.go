@@ -33,6 +33,8 @@ const (
 	longestSample = 30 * time.Second
 )
 
+const sayInterval = 2 * time.Second
+
 // snapshotComparison is the state of compareSnapshots.
 type snapshotComparison struct {
 	*comparer
@@ -119,7 +121,10 @@ func (c *snapshotComparison) run(ctx context.Context, members []world.Member) (f
 		revision, _ := c.ReadRevision(ctx, members[0]) // the next request reports the error
 		c.result.Revision = max(c.result.Revision, revision)
 	}
-	c.say("comparing the members by their snapshots of %s", size.Format(LargestInUse(members)))
+	sayWork := func(context.Context) {
+		c.say("comparing the members by their snapshots of %s", size.Format(LargestInUse(members)))
+	}
+	sayWork(ctx)
 	all := make([]reading, len(members))
 	var onHosts sync.WaitGroup
 	for i, m := range members {
@@ -132,7 +137,9 @@ func (c *snapshotComparison) run(ctx context.Context, members []world.Member) (f
 			all[i] = c.readMember(ctx, m, cancel)
 		}
 	}
+	stopSaying := progress.CallEvery(ctx, sayInterval, sayWork) // a host reports no progress
 	onHosts.Wait()
+	stopSaying()
 	for i, got := range all {
 		if err := cmp.Or(got.err, c.take(members[i], got)); err != nil {
 			failed = cmp.Or(failed, engine.Tag(errors.New(status.Convert(err).Message()), err))
