@@ -41,16 +41,17 @@ func (a *lookAhead) follow(plan *Plan, isResumed bool) {
 	}
 }
 
-// checkRest refuses a change that puts a member at risk if a later task is certain to stop the run.
+// checkRest refuses a change that puts a member at risk if a later task is certain to stop the run. Any change waits for
+// the long checks, since even a command or a new leader may destroy what they have to see.
 func (c *change) checkRest(ctx context.Context) (stageEnd, error) {
-	isForward := !c.rollsBack() && c.back == nil && !c.inHook() && !c.runsAgain
-	if !isForward || !evaluate.RisksMember(c.t.Type.DeedOf(c.plain), c.effect, c.runWalk.program.Cluster.On(c.host).Unit) {
+	if isForward := !c.rollsBack() && c.back == nil && !c.inHook() && !c.runsAgain; !isForward {
 		return nextStage, nil
 	}
 	defer c.clock.Pause()() // this is not the task's own work, and the operator may have to decide
 	c.ahead.mu.Lock()
 	defer c.ahead.mu.Unlock()
-	if c.ahead.isClear || slices.Contains(c.ahead.planned, c.address) {
+	risksMember := evaluate.RisksMember(c.t.Type.DeedOf(c.plain), c.effect, c.runWalk.program.Cluster.On(c.host).Unit)
+	if !risksMember || c.ahead.isClear || slices.Contains(c.ahead.planned, c.address) {
 		return c.doFirstWork(ctx)
 	}
 	rest, err := c.planAhead(ctx)

@@ -82,8 +82,9 @@ func findLongComparison(ctx context.Context, l engine.Look, r Reach, c world.Clu
 	return heavyOf(acc).FindLongWork(ctx, c)
 }
 
-// postponeSource decides when the run compares the voters that stay. A learner can be removed again, but a member that has
-// been given up cannot come back, and a new voter would outvote the others at once.
+// postponeSource leaves the comparison of the voters that stay to the run. Only the promotion of a learner may offer to make
+// it later: a learner can be removed again, but a member that has been given up cannot come back, and a new voter would
+// outvote the others at once.
 func postponeSource(ctx context.Context, acc *access.Cluster, a AddArgs, staying world.Cluster, work engine.LongWork) (comparisonState, error) {
 	now, err := surveyKnown(ctx, acc)
 	if err != nil {
@@ -91,10 +92,8 @@ func postponeSource(ctx context.Context, acc *access.Cluster, a AddArgs, staying
 	}
 	givesUpMember := slices.ContainsFunc(now.Members, func(m world.Member) bool { return !m.Learner && hasServed(m) && staying.Member(m.ID) == nil })
 	if a.addition().Learner && !givesUpMember {
-		deferredCopy.Set(acc.Look, nameLearner(a.PeerURLs), learnerCopy{IsDue: true})
-		work.Text += ", while the learner copies and before its promotion"
-		acc.Look.Postpone(work)
-		return comparisonDue, nil
+		work.Name = nameLearner(a.PeerURLs)
+		deferrableComparison.Set(acc.Look, work.Name, work.Text)
 	}
 	work.First = func(ctx context.Context, l engine.Look) (engine.Loss, error) {
 		acc, err := access.New(l, a.Reach)

@@ -133,5 +133,5 @@ func (r HealthResults) reportUnhealthy() error {
 }
 
 func (r HealthResults) reportDifferent() error {
-	return fmt.Errorf("the members hold different data (HashKV). Do not write to the cluster: %s", strings.Join(r.Problems, "; "))
+	return fmt.Errorf("the members hold different data. Do not write to the cluster: %s", strings.Join(r.Problems, "; "))
 }

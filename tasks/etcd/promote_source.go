@@ -20,6 +20,9 @@ import (
 // deferredCopy is decided for each learner that the run adds or promotes: see nameLearner.
 const deferredCopy engine.Decision[learnerCopy] = "learner_copy"
 
+// deferrableComparison describes, for a learner that a plan adds, the comparison that its promotion may take over.
+const deferrableComparison engine.Transient[string] = "deferrable_comparison"
+
 type learnerCopy struct {
 	IsDue  bool   `json:"due,omitempty"`    // the voters have to be compared before the promotion
 	Leader string `json:"leader,omitempty"` // the ID of the member that it has copied from; "" if that is not known
@@ -40,13 +43,17 @@ func beginComparison(ctx context.Context, l engine.Look, a AddArgs, c world.Clus
 	return err
 }
 
-// precheckPromote announces the comparison for a learner that is there already. Another run may have added it without one.
+// precheckPromote announces the comparison for a learner. Another run may have added it without one.
 func precheckPromote(ctx context.Context, l engine.Look, a PromoteArgs, w *world.World) error {
 	if err := access.PrecheckRoot(ctx, l, a, w); err != nil {
 		return err
 	}
 	learner := w.Cluster.Find(memberlist.CanonicalID(a.ID))
-	if learner == nil || !learner.Learner || learner.Planned != "" {
+	if learner == nil || !learner.Learner {
+		return nil
+	}
+	if learner.Planned != "" {
+		offerComparison(l, nameLearner(learner.PeerURLs))
 		return nil
 	}
 	copied, isDecided := deferredCopy.Get(l, nameLearner(learner.PeerURLs))
@@ -58,6 +65,13 @@ func precheckPromote(ctx context.Context, l engine.Look, a PromoteArgs, w *world
 		return nil
 	}
 	return announcePause(ctx, l, a.Reach, w.Cluster)
+}
+
+func offerComparison(l engine.Look, learner string) {
+	if text, isDeferrable := deferrableComparison.Get(l, learner); isDeferrable {
+		deferredCopy.Set(l, learner, learnerCopy{IsDue: true})
+		l.Postpone(engine.LongWork{Name: learner, Text: text + ", while the learner copies and before its promotion"})
+	}
 }
 
 // judgeUnknownCopy decides on a learner that another run has added. Only large voters may not have been compared then.

@@ -46,13 +46,34 @@ type snapshotComparison struct {
 	done, total int64 // bytes of the downloads; done has the finished ones
 }
 
-// compareSnapshots reads only the new members if an earlier comparison has found the others equal. It begins again if a
-// compaction has overtaken it. The second try has all the time until the next one.
+// compareSnapshots begins again if a compaction has overtaken it. The second try has all the time until the next one.
 func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
-	h, err := k.compareSnapshotsOnce(ctx, k.recallDigests())
+	h, err := k.compareNewMembers(ctx, k.recallDigests())
 	if errors.Is(err, errCompactedMeanwhile) {
 		k.Saved = nil
 		return k.compareSnapshotsOnce(ctx, nil)
+	}
+	return h, err
+}
+
+// compareNewMembers spares the members that an earlier comparison has found equal. If clients have written since, it reads
+// one of them again as a witness, because their digests say nothing about the later rows of a new member.
+func (k *comparer) compareNewMembers(ctx context.Context, known map[string]*etcddb.Digest) (*Comparison, error) {
+	witness := lists.Find(k.readable, func(m world.Member) bool { return known[m.ID] != nil })
+	if witness == nil || known[witness.ID].Revision >= k.newComparison().Revision {
+		return k.compareSnapshotsOnce(ctx, known)
+	}
+	few := *k
+	few.readable = lists.Filter(k.readable, func(m world.Member) bool { return known[m.ID] == nil || m.ID == witness.ID })
+	h, err := few.compareSnapshotsOnce(ctx, nil)
+	if !h.AreAnswersEqual() { // only all members can tell which one is wrong
+		return k.compareSnapshotsOnce(ctx, nil)
+	}
+	if sum, wasRead := h.By[witness.ID]; wasRead {
+		for id := range known {
+			h.add(id, sum)
+			h.Digests[id] = h.Digests[witness.ID]
+		}
 	}
 	return h, err
 }

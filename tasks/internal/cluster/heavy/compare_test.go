@@ -303,6 +303,31 @@ func TestEqualComparisonIsNotRepeated(t *testing.T) {
 	}
 }
 
+// The third member joins after the others were found equal. The leader must not be read again unless somebody differs.
+func TestNewMemberIsComparedAtThePresentRevision(t *testing.T) {
+	for name, outliers := range map[string][]string{"equal": nil, "a later row differs": {"3"}} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			c.evict()
+			c.surveyed.Members[2].Learner = true
+			if h, err := c.Compare(t.Context(), c.surveyed); err != nil || !h.AllEqual() {
+				t.Fatalf("got %+v and %v", h, err)
+			}
+			for i, m := range c.members {
+				m.revision, m.rows = 1200, makeHistory(1200)
+				c.surveyed.Members[i].Revision, c.surveyed.Members[i].Learner = 1200, false
+			}
+			if outliers == nil {
+				c.members[0].snapshotErr = errors.New("the leader was read again")
+			} else {
+				c.members[2].rows[1198] = newPut(1200, "key/0", "other")
+			}
+			if h, err := c.Compare(t.Context(), c.surveyed); err != nil || len(h.Missing) > 0 || !slices.Equal(h.Outliers(), outliers) {
+				t.Errorf("got %+v and %v, want the outliers %v", h, err, outliers)
+			}
+		})
+	}
+}
+
 func TestPlansRecallAnyComparison(t *testing.T) {
 	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
 		c.members[1].rows = nil

@@ -303,13 +303,14 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		return r, nil
 	}
 	staging, stagingLog := a.stagingDir(h.RunID), a.stagingLog(h.Cluster, h.RunID)
+	var made provenance.Marker
 	if !s.Staged {
 		if s.Staging.Exists && !s.Staging.Mode.IsDir() {
 			return r, engine.Definite(fmt.Errorf("cannot create the data directory: %s %s", staging, s.Staging.Describe()))
 		}
 		progress.Allow(h.Look, 3*s.Snapshot.Size) // it is checked, read and written
-		made, err := makeDataDir(ctx, h, a, s)
-		if err != nil {
+		var err error
+		if made, err = makeDataDir(ctx, h, a, s); err != nil {
 			return r, err
 		}
 		r.Revision = made.Revision
@@ -323,7 +324,19 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 			return r, err
 		}
 	}
-	return r, a.finish(ctx, h, staging, a.DataDir, a.liveDir(h.Cluster))
+	if err := a.finish(ctx, h, staging, a.DataDir, a.liveDir(h.Cluster)); err != nil {
+		return r, err
+	}
+	provenance.NoteDigest(ctx, h.Look, made, a.database(h.Cluster))
+	return r, nil
+}
+
+// database returns the path of the restored database.
+func (a restoreArgs) database(c engine.Cluster) string {
+	if a.memberOnly(c) {
+		return path.Join(a.DataDir, "snap/db")
+	}
+	return ondisk.DefaultDirs(a.DataDir).Database()
 }
 
 // listLeft returns the temporary paths that an earlier attempt has left.
@@ -423,11 +436,7 @@ func verifyRestore(ctx context.Context, l engine.Look, a restoreArgs, r restoreR
 	case m.Run != l.RunID || m.Token != a.Token || m.Name != a.Name:
 		return fmt.Errorf("%s was restored by run %s, for member %s with token %s", a.DataDir, m.Run, m.Name, m.Token)
 	}
-	db := ondisk.DefaultDirs(a.DataDir).Database()
-	if a.memberOnly(l.Cluster) {
-		db = path.Join(a.DataDir, "snap/db")
-	}
-	for _, p := range []string{db, r.WALDir} {
+	for _, p := range []string{a.database(l.Cluster), r.WALDir} {
 		if s, err := pathstate.Stat(ctx, l.Host, p); err != nil || !s.Exists {
 			return fmt.Errorf("the restored data is incomplete: %s: %w", p, cmp.Or(err, fs.ErrNotExist))
 		}

@@ -229,7 +229,7 @@ func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (sw
 	if err := layout.ShareOwner(ctx, h.Host, dir, s.Restored); err != nil {
 		return r, err
 	}
-	heavy.NoteRestored(h.Look, s.marker.MemberID, s.marker.Digest)
+	heavy.NoteRestored(h.Look, s.marker.MemberID, provenance.FindFreshDigest(ctx, h.Look, s.marker))
 	var renames [][2]string
 	if log, ok := a.logPlace(dir, h.RunID); ok && s.Log != nil {
 		renames = log.renames(*s.Log)
