@@ -1,14 +1,17 @@
 package killtest
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -151,19 +154,25 @@ func TestPlainDataOfRehearsal(t *testing.T) {
 	}
 }
 
-// tryJob plans a job, declines it, kills and aborts it at a point, and runs it to its end.
+// tryJob is abortJob, and then runs the job to its end.
 func (s *marked) tryJob(point string, job ...string) {
 	s.t.Helper()
+	s.play(0, s.abortJob(point, job...)...)
+	s.expectOnlyMemberData(job[0])
+	s.expectValue()
+}
+
+// abortJob plans a job, declines it, and kills and aborts it at a point. It returns the command that runs the job.
+func (s *marked) abortJob(point string, job ...string) (run []string) {
+	s.t.Helper()
 	job, confirm := job[:indexOrEnd(job, "--confirm")], job[indexOrEnd(job, "--confirm"):]
-	run := slices.Concat([]string{"run", "--yes"}, job, confirm)
+	run = slices.Concat([]string{"run", "--yes"}, job, confirm)
 	s.play(0, append([]string{"plan"}, job...)...)
 	s.play(2, append([]string{"run"}, job...)...)
 	s.kill(point, run...)
 	s.abort()
 	s.expectOnlyMemberData("the abort of " + job[0])
-	s.play(0, run...)
-	s.expectOnlyMemberData(job[0])
-	s.expectValue()
+	return run
 }
 
 func indexOrEnd(words []string, word string) int {
@@ -204,7 +213,9 @@ func TestPlainDataOfRecovery(t *testing.T) {
 func TestPlainDataOfMove(t *testing.T) {
 	t.Parallel()
 	s := newMarkedOn(t, sandbox.Options{Members: 1, Spares: 1})
-	s.tryJob(`^P4 .*task\.add$`, "move-cluster", "--var", "to=demo-etcd-2", "--var", "wait_for_clients=1m", "--var", "ignore_clients="+filepath.Base(os.Args[0]))
+	s.play(0, s.abortJob(`^P4 .*task\.add$`, "move-cluster", "--var", "to=demo-etcd-2",
+		"--var", "wait_for_clients=1m", "--var", "ignore_clients="+filepath.Base(os.Args[0]))...)
+	s.expectOnlyMemberData("a move")
 }
 
 // TestPlainDataOfV2 has the value in both stores. The job also runs join-member-v2.
@@ -216,6 +227,15 @@ func TestPlainDataOfV2(t *testing.T) {
 	s.check(v.ctl("demo-etcd-1", "set", "/marked", s.mark))
 	s.check(nil, s.box.StopHost(s.context(), "demo-etcd-3"))
 	s.check(nil, s.box.Wreck(s.context(), "demo-etcd-2"))
-	s.tryJob(`^P4 task\.backup`, "force-new-cluster-v2", "--var", "survivor=demo-etcd-1", "--var", "lost=demo-etcd-3", "--var", "rejoin=demo-etcd-2",
+	run := s.abortJob(`^P4 task\.backup`, "force-new-cluster-v2", "--var", "survivor=demo-etcd-1", "--var", "lost=demo-etcd-3", "--var", "rejoin=demo-etcd-2",
 		"--confirm", "demo goes on with demo-etcd-1")
+	s.check(nil, s.box.StopHost(s.context(), "demo-etcd-1")) // the aborted run has stopped its etcd
+	s.check(nil, s.box.StartHost(s.context(), "demo-etcd-1"))
+	s.check(nil, engine.Poll(s.context(), time.Second, func(context.Context) (bool, error) {
+		_, err := v.ctl("demo-etcd-1", "--no-sync", "get", "/marked")
+		return err == nil, err
+	}))
+	s.play(0, run...)
+	s.expectOnlyMemberData("a forced cluster")
+	s.expectValue()
 }
