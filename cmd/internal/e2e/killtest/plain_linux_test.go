@@ -1,17 +1,14 @@
 package killtest
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -218,23 +215,22 @@ func TestPlainDataOfMove(t *testing.T) {
 	s.expectOnlyMemberData("a move")
 }
 
-// TestPlainDataOfV2 has the value in both stores. The job also runs join-member-v2.
+// TestPlainDataOfV2 has the value in both stores. The job also runs join-member-v2. An abort leaves the survivor stopped, so
+// the run that ends has a cluster of its own.
 func TestPlainDataOfV2(t *testing.T) {
 	t.Parallel()
 	etcd := programtest.Etcd(t, "3.4")
-	s := newMarkedOn(t, sandbox.Options{Members: 3, API: 2, Etcd: etcd})
-	v := &v2{s: s.scenario, etcdctl: filepath.Join(filepath.Dir(etcd), "etcdctl")}
-	s.check(v.ctl("demo-etcd-1", "set", "/marked", s.mark))
-	s.check(nil, s.box.StopHost(s.context(), "demo-etcd-3"))
-	s.check(nil, s.box.Wreck(s.context(), "demo-etcd-2"))
-	run := s.abortJob(`^P4 task\.backup`, "force-new-cluster-v2", "--var", "survivor=demo-etcd-1", "--var", "lost=demo-etcd-3", "--var", "rejoin=demo-etcd-2",
-		"--confirm", "demo goes on with demo-etcd-1")
-	s.check(nil, s.box.StopHost(s.context(), "demo-etcd-1")) // the aborted run has stopped its etcd
-	s.check(nil, s.box.StartHost(s.context(), "demo-etcd-1"))
-	s.check(nil, engine.Poll(s.context(), time.Second, func(context.Context) (bool, error) {
-		_, err := v.ctl("demo-etcd-1", "--no-sync", "get", "/marked")
-		return err == nil, err
-	}))
+	loseQuorum := func() *marked {
+		s := newMarkedOn(t, sandbox.Options{Members: 3, API: 2, Etcd: etcd})
+		v := &v2{s: s.scenario, etcdctl: filepath.Join(filepath.Dir(etcd), "etcdctl")}
+		s.check(v.ctl("demo-etcd-1", "set", "/marked", s.mark))
+		s.check(nil, s.box.StopHost(s.context(), "demo-etcd-3"))
+		s.check(nil, s.box.Wreck(s.context(), "demo-etcd-2"))
+		return s
+	}
+	run := loseQuorum().abortJob(`^P4 task\.backup`, "force-new-cluster-v2",
+		"--var", "survivor=demo-etcd-1", "--var", "lost=demo-etcd-3", "--var", "rejoin=demo-etcd-2", "--confirm", "demo goes on with demo-etcd-1")
+	s := loseQuorum()
 	s.play(0, run...)
 	s.expectOnlyMemberData("a forced cluster")
 	s.expectValue()
