@@ -69,6 +69,7 @@ var groups = []group{
 	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", search: 1, tools: sandboxTools},
 	{subject: "promises", pkg: "killtest", tests: "TestReleased", tools: sandboxTools},
 	{subject: "promises", pkg: "scripttest", tests: "TestCopies", tools: sandboxTools},
+	{subject: "promises", pkg: "scripttest", tests: "TestStored", tools: sandboxTools},
 	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},
 	{subject: "large", pkg: "labtest", tests: "TestLargeJoin", weight: all, limit: time.Hour, tools: labTools},
 	{subject: "overload", pkg: "drilltest", tests: "TestOverload", search: 1, weight: all, limit: time.Hour, tools: sandboxTools},

@@ -1,0 +1,6 @@
+playbook "write" { language = 1 }
+
+task "exec" "write" {
+  on   = localhost
+  argv = ["true", cluster.name]
+}
