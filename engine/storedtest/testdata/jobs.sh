@@ -75,7 +75,8 @@ if since bdfc2540; then
 fi
 
 /opt/etcd/etcdctl --endpoints "$url" snapshot save /srv/snapshot.db
-etcdplay run restore-v3 --var snapshot=/srv/snapshot.db --var even_if_healthy=true --confirm 'replace the living cluster' --yes
+etcdplay run restore-v3 --var snapshot=/srv/snapshot.db --var even_if_healthy=true --confirm 'replace the living cluster' --yes ||
+	! since 1cdec81 # in the first release it stops at the test restore, which leaves a change with an unknown outcome
 etcdplay run fail.hcl --yes && exit 1
 last_run >open-run
 if since 1cdec81; then

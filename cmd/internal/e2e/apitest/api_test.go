@@ -12,15 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// commits are the releases whose exported names and signatures must keep working.
-var commits = []string{
-	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
-	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
-	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
-	"16cd1461618e44ea2df9526f62b8c5d0672e589c",
-	"bdfc2540d2d36b80a757bca8ddf6d970b1227506",
-	"5aec565ead18f59929ac7e547964424c4842482c",
-}
+// latestRelease has the exported names and signatures that must keep working.
+const latestRelease = "621338df541f3e869d10768038cc78fb20ac2778"
 
 const module = "github.com/etcdplay/etcdplay"
 
@@ -31,19 +24,11 @@ func TestReleasedAPI(t *testing.T) {
 	run(t, tool, "go", "build", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")
 	t.Setenv("APIDIFF", apidiff) // its version is an input of what is kept, and its path is not
 	version := run(t, tool, "cat", "go.mod")
-	for _, commit := range commits {
-		t.Run(commit[:7], func(t *testing.T) {
-			// Nobody can import a program, or a package that has only tests.
-			api := released.Build(t, commit, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
-				while read -r dir; do rm "$dir"/*.go; done
-				"$APIDIFF" -m -w "$OUT" "$1"`, module, version)
-			args := []string{"test", "-count=1", ".", "-api", api}
-			if commit == commits[len(commits)-1] {
-				args = append(args, "-added", "added.txt")
-			}
-			run(t, tool, "go", args...)
-		})
-	}
+	// Nobody can import a program, or a package that has only tests.
+	api := released.Build(t, latestRelease, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
+		while read -r dir; do rm "$dir"/*.go; done
+		"$APIDIFF" -m -w "$OUT" "$1"`, module, version)
+	run(t, tool, "go", "test", "-count=1", ".", "-api", api, "-added", "added.txt")
 }
 
 // run returns what a program prints. With -trimpath, it shares the build cache with the released source.

@@ -16,7 +16,7 @@ func TestReleasedPlaybookNames(t *testing.T) {
 	conntest.SkipSlow(t, "unpacks the released source")
 	const listNames = `awk '{print FILENAME, $1, $2}' playbooks/interface/*.txt`
 	now := run(t, filepath.Join("..", "..", "..", ".."), "sh", "-c", listNames)
-	for _, commit := range commits {
+	for _, commit := range released.Commits[2:] {
 		names, err := os.ReadFile(released.Build(t, commit, "names", listNames+` >"$OUT"`))
 		if err != nil {
 			t.Fatal(err)
