@@ -64,7 +64,10 @@ func announcePause(ctx context.Context, l engine.Look, r Reach, model world.Clus
 	if err := heavyOf(a).AnnouncePause(ctx, model); err != nil {
 		return engine.Definite(err)
 	}
-	if work, isLong := findLongComparison(ctx, l, r, model); isLong {
+	if l.Postpone == nil { // this is not a plan
+		return nil
+	}
+	if work, isLong := heavyOf(a).FindLongWork(ctx, model); isLong {
 		l.Postpone(work)
 	}
 	return nil

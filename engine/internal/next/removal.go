@@ -13,7 +13,7 @@ import (
 // Removal decides whether a task may remove the member that its arguments name. A playbook that looks for "the member on
 // this host" means the old one, and finds the new one if it looks again after the replacement.
 //
-//   - Continue: it is no member that the run has added, the task belongs to a rescue or a rollback, or the playbook names
+//   - Continue: it is not a member that the run has added, the task belongs to a rescue or a rollback, or the playbook names
 //     the member by the result of its addition.
 //   - Refuse: the run would remove what it has achieved.
 func (w Walk) Removal(t *engine.Task, args cty.Value, place engine.Place) Decision {

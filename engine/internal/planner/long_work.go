@@ -37,13 +37,17 @@ func (w *planWalk) postponeFor(e *Entry) func(engine.LongWork) {
 		case !isOffer(work):
 			work.Text += ", in " + e.Address
 		}
-		if !slices.Contains(w.plan.Later, work.Text) {
+		if !slices.ContainsFunc(w.plan.longWork, func(earlier engine.LongWork) bool { return earlier.Text == work.Text }) {
 			e.Usual = cmp.Or(e.Usual, e.Definition.UsualOf(e.Args))
 			e.Usual.Seconds += work.Seconds
 		}
-		w.plan.longWork, w.plan.Later = append(w.plan.longWork, work), nil
-		for _, chosen := range chooseWork(w.plan.longWork) {
-			w.plan.Later = lists.AppendNew(w.plan.Later, chosen.Text)
-		}
+		w.plan.longWork = append(w.plan.longWork, work)
+	}
+}
+
+// listLongWork fills Plan.Later.
+func (m *planner) listLongWork() {
+	for _, work := range chooseWork(m.plan.longWork) {
+		m.plan.Later = lists.AppendNew(m.plan.Later, work.Text)
 	}
 }

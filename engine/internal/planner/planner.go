@@ -196,6 +196,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		return nil, err
 	}
 	m.listLosses()
+	m.listLongWork()
 	m.plan.Decisions = m.env.Decisions.List()
 	m.addWarnings(p.Warnings)
 	for _, h := range p.Hooks {

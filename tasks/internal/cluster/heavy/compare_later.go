@@ -142,7 +142,7 @@ func (c Cluster) CompareInBackground(ctx context.Context, cluster world.Cluster)
 // AwaitForChange is CompareForChange, but uses a finished comparison that the command has made or is making.
 func (c Cluster) AwaitForChange(ctx context.Context, cluster world.Cluster) (*Comparison, error) {
 	k := c.newComparer(ctx, cluster)
-	if b, _ := c.findBackground(cluster); len(b.turn) > 0 {
+	if b, _ := c.findBackground(cluster); b.isTaken() {
 		k.mayExtend = c.Look.Extend != nil
 		k.extend(progress.AtSlowRate(2 * int64(len(k.readable)) * LargestInUse(k.readable)))
 		k.say("waiting for the comparison of the members' data")

@@ -21,8 +21,8 @@ func NoteRestored(l engine.Look, memberID, digest string) {
 	memo.Put(l.Kept, memberID, restoredDigest(digest))
 }
 
-// compareRestored proves that the members have loaded the data that was compared on their hosts. In any doubt, it leaves
-// the verdict to a comparison of all data.
+// compareRestored proves that the members have loaded the data that was compared on their hosts. In any doubt, and if
+// clients would notice the count, it leaves the verdict to a comparison of all data.
 func (k *comparer) compareRestored(ctx context.Context) (h *Comparison, isProven bool) {
 	digests := lists.Map(k.readable, func(m world.Member) restoredDigest {
 		digest, _ := memo.Get[restoredDigest](k.Look.Kept, m.ID)
@@ -30,6 +30,10 @@ func (k *comparer) compareRestored(ctx context.Context) (h *Comparison, isProven
 		return digest
 	})
 	if len(slices.Compact(digests)) != 1 || digests[0] == "" {
+		return nil, false
+	}
+	countsSlowly := func(m world.Member) bool { return findCost(m.InUse, k.loads()[m.ID]).pauseOfCount() > shortPause }
+	if slices.ContainsFunc(k.readable, countsSlowly) {
 		return nil, false
 	}
 	h = k.newComparison()

@@ -93,6 +93,29 @@ func TestTinyMembersNeedNoEstimate(t *testing.T) {
 	})
 }
 
+func TestRestoredMembersAreOnlyCounted(t *testing.T) {
+	for name, test := range map[string]struct {
+		digests [3]string
+		keys    int64
+		want    Method
+	}{
+		"equal digests":          {[3]string{"a", "a", "a"}, 5e6, OfRestore},
+		"one without a digest":   {[3]string{"a", "", "a"}, 5e6, OfSnapshots},
+		"another digest":         {[3]string{"a", "a", "b"}, 5e6, OfSnapshots},
+		"too many keys to count": {[3]string{"a", "a", "a"}, 2e7, OfSnapshots},
+	} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			for i, m := range c.members {
+				m.load.Keys = test.keys
+				NoteRestored(c.Look, c.surveyed.Members[i].ID, test.digests[i])
+			}
+			if h := c.compareEqual(t); h.Method != test.want {
+				t.Errorf("got a comparison by %s, want %s", h.Method, test.want)
+			}
+		})
+	}
+}
+
 func TestDifferenceIsFound(t *testing.T) {
 	for damage, change := range damages {
 		for odd := range 3 {

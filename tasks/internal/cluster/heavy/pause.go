@@ -67,6 +67,9 @@ func findCost(inUse int64, load Load) cost {
 	}
 }
 
+// pauseOfCount is for how long a usual server applies no write while it counts all keys.
+func (c cost) pauseOfCount() time.Duration { return time.Duration(c.keys) * probePerKey }
+
 func timeFor(bytes int64, perSecond float64) time.Duration {
 	return time.Duration(float64(bytes) / perSecond * float64(time.Second))
 }

@@ -16,6 +16,8 @@ func (t turn) take(ctx context.Context) (release func(), err error) {
 	}
 }
 
+func (t turn) isTaken() bool { return len(t) > 0 }
+
 // queue returns a download that waits for its turn, since each would make the others slower.
 func (t turn) queue(d download) download {
 	return func(ctx context.Context, transfer func(context.Context, Progress) error) error {

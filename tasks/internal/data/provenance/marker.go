@@ -38,6 +38,12 @@ type Marker struct {
 	Path           string   `json:"path,omitempty"`    // where the directory was made; not compared, and "" from earlier releases
 }
 
+// Encode returns the content of the marker's file.
+func (m Marker) Encode() []byte {
+	text, _ := json.MarshalIndent(m, "", "  ") // it has only texts and numbers
+	return append(text, '\n')
+}
+
 // MarkerFormat is the value of Marker.Format.
 const MarkerFormat = 1
 

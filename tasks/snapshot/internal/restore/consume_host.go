@@ -145,8 +145,7 @@ func (q restoreRequest) complete(ctx context.Context, dir string, m provenance.M
 	}
 	pending := filepath.Join(dir, pendingMarkerName)
 	if q.Digests {
-		text, _ := json.MarshalIndent(m, "", "  ") // it has only texts and numbers
-		if err := journal.ReplaceFile(pending, append(text, '\n')); err != nil {
+		if err := journal.ReplaceFile(pending, m.Encode()); err != nil {
 			return m, err
 		}
 	}

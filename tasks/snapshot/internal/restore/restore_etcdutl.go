@@ -65,11 +65,7 @@ func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (
 			return m, err
 		}
 	}
-	text, err := json.MarshalIndent(m, "", "  ")
-	if err != nil {
-		return m, err
-	}
-	return m, h.Host.WriteFile(ctx, path.Join(q.Staging, provenance.MarkerName), conn.TextFile(string(text)+"\n", conn.Attr{Mode: 0o600}))
+	return m, h.Host.WriteFile(ctx, path.Join(q.Staging, provenance.MarkerName), conn.TextFile(string(m.Encode()), conn.Attr{Mode: 0o600}))
 }
 
 // checkWithEtcdutl checks every page with the host's etcdutl, and sets the revision.
