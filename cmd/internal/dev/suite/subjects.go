@@ -67,7 +67,7 @@ var groups = []group{
 	{subject: "promises", pkg: "apitest", weight: all},
 	{subject: "promises", pkg: "sitetest", weight: all},
 	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", search: 1, tools: sandboxTools},
-	{subject: "promises", pkg: "killtest", tests: "TestReleased", tools: sandboxTools},
+	{subject: "promises", pkg: "killtest", tests: "TestReleasedSegments", tools: sandboxTools},
 	{subject: "promises", pkg: "scripttest", tests: "TestCopies", tools: sandboxTools},
 	{subject: "promises", pkg: "scripttest", tests: "TestStored", tools: sandboxTools},
 	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},

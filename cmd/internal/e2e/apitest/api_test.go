@@ -12,9 +12,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// latestRelease has the exported names and signatures that must keep working.
-const latestRelease = "621338df541f3e869d10768038cc78fb20ac2778"
-
 const module = "github.com/etcdplay/etcdplay"
 
 func TestReleasedAPI(t *testing.T) {
@@ -25,7 +22,7 @@ func TestReleasedAPI(t *testing.T) {
 	t.Setenv("APIDIFF", apidiff) // its version is an input of what is kept, and its path is not
 	version := run(t, tool, "cat", "go.mod")
 	// Nobody can import a program, or a package that has only tests.
-	api := released.Build(t, latestRelease, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
+	api := released.Build(t, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
 		while read -r dir; do rm "$dir"/*.go; done
 		"$APIDIFF" -m -w "$OUT" "$1"`, module, version)
 	run(t, tool, "go", "test", "-count=1", ".", "-api", api, "-added", "added.txt")

@@ -100,16 +100,12 @@ func TestRepairFromRecording(t *testing.T) {
 	})
 }
 
-// TestReleasedSegments repairs a cluster from what the recorder of a release has stored.
+// TestReleasedSegments repairs a cluster from what the recorder of the latest release has stored.
 func TestReleasedSegments(t *testing.T) {
+	conntest.SkipSlow(t, "builds a release, and starts etcd")
 	t.Parallel()
-	for _, commit := range released.Commits[firstWithSegments:] {
-		t.Run("release="+commit[:7], func(t *testing.T) {
-			conntest.SkipSlow(t, "builds a release, and starts etcd")
-			exe := released.Program(t, commit, "faultinject")
-			recordWith(newScenarioOn(t, sandbox.Options{Members: 3}), exe).destroyAndRepair()
-		})
-	}
+	exe := released.Program(t)
+	recordWith(newScenarioOn(t, sandbox.Options{Members: 3}), exe).destroyAndRepair()
 }
 
 // destroyAndRepair writes, loses the recorder and all disks, and compares the repaired cluster with the writer's log.
@@ -166,41 +162,5 @@ func (s *recorded) expectTTL(id clientv3.LeaseID, want int64) {
 	lease, err := s.client.TimeToLive(context.Background(), id)
 	if s.check(nil, err); lease.GrantedTTL != want {
 		s.t.Errorf("lease %x was granted with %d s, want %d", id, lease.GrantedTTL, want)
-	}
-}
-
-// TestReleasedBesideSegments shares a destination with the releases that take backups, and know no segments.
-func TestReleasedBesideSegments(t *testing.T) {
-	t.Parallel()
-	for _, commit := range released.Commits[firstWithBackups:firstWithSegments] {
-		t.Run("release="+commit[:7], func(t *testing.T) {
-			s := newRecorded(t, sandbox.Options{Members: 3})
-			s.killRecorder()
-			inventory, err := os.ReadFile(s.box.Inventory())
-			s.check(nil, err)
-			keepOne := strings.TrimSuffix(string(inventory), "}\n") + "keep = { hourly = 1, daily = 0, weekly = 0, monthly = 0 }\n}\n"
-			s.check(nil, os.WriteFile(s.box.Inventory(), []byte(keepOne), 0o600))
-			list := func(pattern string) []string {
-				found, err := filepath.Glob(filepath.Join(s.backups, "demo", pattern))
-				s.check(nil, err)
-				return found
-			}
-			segments, first := list("segments/*"), list("*.json")
-
-			s.older = released.Program(t, commit, "faultinject")
-			time.Sleep(2 * time.Second) // retention keeps a backup that was stored while its run was working
-			s.expectEnd(nil, 0, "run", "backup", "--yes")
-			theirs := list("*.json")
-			if len(theirs) != 1 || slices.Equal(theirs, first) || !slices.Equal(list("segments/*"), segments) {
-				t.Fatalf("got the backups %v and the segments %v, want one new backup and %v", theirs, list("segments/*"), segments)
-			}
-
-			s.older = ""
-			name := strings.TrimSuffix(filepath.Base(theirs[0]), ".json")
-			if out := s.expectEnd(nil, 0, "backups", "-i", s.box.Inventory()); !strings.Contains(out, name) {
-				t.Errorf("backup %s is not listed:\n%s", name, out)
-			}
-			s.expectEnd(nil, 0, "run", "restore-v3", "--yes", "--var", "snapshot="+name, "--var", "even_if_healthy=true", "--confirm", "replace the living cluster")
-		})
 	}
 }

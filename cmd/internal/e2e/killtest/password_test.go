@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/internal/dev/released"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
@@ -41,27 +40,6 @@ func TestKillWithOrdinaryPassword(t *testing.T) {
 func isLineOfDiff(line string) bool {
 	line = strings.TrimSpace(line)
 	return strings.HasPrefix(line, "+") || strings.HasPrefix(line, "-")
-}
-
-// TestReleasedMaskedRunAborts closes a run in whose run journal a release has masked host names and paths.
-func TestReleasedMaskedRunAborts(t *testing.T) {
-	t.Parallel()
-	s := newScenarioOn(t, sandbox.Options{Members: 3, Auth: true})
-	s.older = released.Program(t, released.Commits[lastThatMasksNames], "faultinject")
-	out, id := s.killReplacing("etcd", s.findReplacePoint("P4 task.configure"))
-	if !strings.Contains(out, "demo-(sensitive)-2") {
-		t.Fatalf("the release has not masked the host's name:\n%s", out)
-	}
-	// The release has also withheld results that the open task needs, so the new learner has to stay.
-	code, out := s.etcdplay(nil, "abort", "--yes", id)
-	namesRest := strings.Contains(out, "task.undo_add: this cleanup was skipped") && strings.Contains(out, "etcdplay run remove-member")
-	if code == 0 || !namesRest {
-		t.Errorf("abort exits with code %d, want a failure that says what is left to do:\n%s", code, out)
-	}
-	if _, status := s.etcdplay(nil, "status", id); !strings.Contains(status, id+": aborted") {
-		t.Fatalf("the run is still open:\n%s", status)
-	}
-	s.expectMemberCount(3)
 }
 
 func (s *scenario) replaceWrecked(env string, want int) string {

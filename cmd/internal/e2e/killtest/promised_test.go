@@ -2,8 +2,6 @@ package killtest
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,9 +22,6 @@ func (s *scenario) checkPromise(point string) {
 		return
 	}
 	data, err := os.ReadFile(filepath.Join(filepath.Dir(s.findNewest(journals)), "plan.json"))
-	if errors.Is(err, fs.ErrNotExist) { // an older release began the run
-		return
-	}
 	if err != nil {
 		s.t.Fatal(err)
 	}

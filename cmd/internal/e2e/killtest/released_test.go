@@ -12,14 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// Indexes into released.Commits.
-const (
-	firstWithBackups   = 2
-	firstWithSegments  = 5
-	lastThatMasksNames = 6
-)
-
-// TestResumeReleased kills runs of a released program at some of their points, and has
+// TestResumeReleased kills runs of the latest release at some of their points, and has
 // this program bring them to the same end.
 func TestResumeReleased(t *testing.T) {
 	t.Parallel()
@@ -34,17 +27,15 @@ func TestResumeReleased(t *testing.T) {
 		"replace": resume(replaceScenario), "scale": resume(scaleScenario),
 		"restore": func(t *testing.T, exe string) { killRestoring(t, 100, 2, 3, restoreBegunBy(exe)) },
 	} {
-		for _, commit := range released.Commits {
-			t.Run(playbook+"/release="+commit[:7], func(t *testing.T) {
-				conntest.SkipSlow(t, "kills and resumes for minutes")
-				t.Parallel()
-				test(t, released.Program(t, commit, "faultinject"))
-			})
-		}
+		t.Run(playbook, func(t *testing.T) {
+			conntest.SkipSlow(t, "kills and resumes for minutes")
+			t.Parallel()
+			test(t, released.Program(t))
+		})
 	}
 }
 
-// restoreBegunBy has restore-v3 begun by an older program.
+// restoreBegunBy has restore-v3 begun by another program.
 func restoreBegunBy(exe string) func(*restoring, string) {
 	return func(r *restoring, dir string) {
 		snapshot := filepath.Join(dir, "backup.db")
