@@ -30,8 +30,3 @@ func (as *Actions) Add(a Action) {
 func (as Actions) Describe() []string {
 	return lists.Map(as, func(a actionGroup) string { return a.Do + " " + strings.Join(a.Whom, ", ") })
 }
-
-// Kinds returns what is done, without to whom.
-func (as Actions) Kinds() string {
-	return strings.Join(lists.Map(as, func(a actionGroup) string { return a.Do }), ", ")
-}

@@ -99,14 +99,14 @@ func (t *Type) DeedOf(args cty.Value) Deed {
 		return Deed{Purpose: t.Purpose, IsVague: true}
 	}
 	if t.impl == nil {
-		return deriveDeed(t.Purpose, args)
+		return Deed{Purpose: t.Purpose}
 	}
 	return t.impl.deed(args)
 }
 
 func (d defined[A, S, R]) deed(args cty.Value) Deed {
 	if d.spec.DeedOf == nil {
-		return deriveDeed(d.spec.Purpose, args)
+		return Deed{Purpose: d.spec.Purpose}
 	}
 	deed := d.spec.DeedOf(d.in(args))
 	deed.Purpose = d.spec.Purpose
@@ -114,6 +114,15 @@ func (d defined[A, S, R]) deed(args cty.Value) Deed {
 		deed.Edit.Settings = nil
 	}
 	return deed
+}
+
+// needsDeed reports whether the engine would misjudge a task with this purpose by an empty Deed.
+func (p Purpose) needsDeed() bool {
+	switch p {
+	case RunsUnit, RebootsHost, EditsSettings, RevertsSettings, WritesDropin, AddsMember, RemovesMember, SetsOwner, RestoresData, SwitchesAuth:
+		return true
+	}
+	return false
 }
 
 func hasSensitiveMap(args cty.Value) bool {

@@ -64,5 +64,5 @@ func (d Deed) advance(host string, w *world.World) {
 
 // mayStopMember reports whether the type can have a Deed for which the engine applies the quorum rule.
 func (s Spec[A, S, R]) mayStopMember() bool {
-	return s.DeedOf != nil && (s.Purpose == RunsUnit || s.Purpose == RebootsHost)
+	return s.Purpose == RunsUnit || s.Purpose == RebootsHost
 }

@@ -70,6 +70,8 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		bad("Gone and Sets belong together")
 	case s.Await != nil && (s.Effect != Read || !t.ArgType().HasAttribute("wait_for")):
 		bad("Await belongs to a read with the argument wait_for")
+	case s.Purpose.needsDeed() && s.DeedOf == nil:
+		bad("its Purpose %q needs DeedOf, which says what a task does to which member or unit; see docs/how-to/extending.md", s.Purpose)
 	case s.mayStopMember() && (s.Effect == Read || s.Where != OnHost):
 		bad("a type that runs a unit or reboots a host is a change on a host")
 	case s.Staged != nil && (s.Effect == Read || s.Where == Controller):

@@ -342,6 +342,9 @@ type Expr interface {
 	// locals, in the order of their first mention.
 	Tasks() []string
 
+	// UsesAny reports whether the value depends on one of these results of a task, also through locals.
+	UsesAny(task string, results []string) bool
+
 	// Values lists what the expression refers to and what that was, for a
 	// failed condition. Sensitive values are left out.
 	Values(s *Scope) []NamedValue

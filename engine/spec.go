@@ -69,7 +69,8 @@ type Spec[A, S, R any] struct {
 	UsualOf func(a A) Usual
 
 	// DeedOf says what the task does to which member, unit, settings or data. The arguments that unknown names are
-	// zero. Nil means that the arguments have the names of those of the shipped type with the same Purpose.
+	// zero. A type needs it if its Purpose is RunsUnit, RebootsHost, EditsSettings, RevertsSettings, WritesDropin,
+	// AddsMember, RemovesMember, SetsOwner, RestoresData or SwitchesAuth.
 	DeedOf func(a A, unknown map[string]bool) Deed
 
 	// EffectOf narrows Effect for particular arguments (exec with read_only). A task that

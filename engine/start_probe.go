@@ -26,9 +26,6 @@ type StartProbe struct {
 	Host   string // "" means that no probe is needed
 	Edits  []Step // the tasks that are going to write the files of the new member, in their order
 	WhyNot string // why no safe probe exists; "" if one does
-
-	// Deprecated: etcdplay does not use it. See Edits.
-	Edit Step
 }
 
 // StartProber plans and makes start probes. It belongs to the run and not to a task, so that no playbook can forget it.

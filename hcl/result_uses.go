@@ -11,15 +11,14 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/scope"
 )
 
-// Results names the results of a task that the expression uses, also through locals.
-func (e *expr) Results(task string) []string {
+func (e *expr) UsesAny(task string, results []string) bool {
 	p := e.bindings.playbook
 	if !slices.Contains(e.Tasks(), task) {
-		return nil
+		return false
 	}
 	f := newResultFinder(p)
 	f.add(e.x.Expression)
-	return f.listResults(p.Task(task))
+	return slices.ContainsFunc(f.listResults(p.Task(task)), func(name string) bool { return slices.Contains(results, name) })
 }
 
 // resultFinder collects what expressions refer to, also through locals.

@@ -21,9 +21,9 @@ import (
 const sampleOf = 3
 
 // Reboots reports whether the test with this name ends with a reboot: one in three does, by the seed, and
-// each if TakesAll.
+// each if sample.TakesAll.
 func Reboots(name string) bool {
-	return TakesAll() || sample.Hash(sample.Seed(), name, "reboot")%sampleOf == 0
+	return sample.TakesAll() || sample.Hash(sample.Seed(), name, "reboot")%sampleOf == 0
 }
 
 // ErrNotHealthy is the error of Reboot for a sandbox that has no cluster whose members all serve.

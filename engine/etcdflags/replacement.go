@@ -7,29 +7,10 @@ import (
 	"strings"
 )
 
-// Replacement returns what a release has instead of a setting, which is returned as it is if the
-// release knows it. Without a newFlag, the setting has no effect there and can be removed. ok is
-// false if etcd would do without something that clients or members may rely on, so that a
-// person has to decide; Advice says what to do. It is also false if several flags replace one,
-// which only feature gates do on the way back to 3.5: Translate returns them all.
-func Replacement(release, flag, value string) (newFlag, newValue string, ok bool) {
-	changed, undecided := Translate(release, map[string]string{flag: value})
-	if len(undecided) > 0 {
-		return "", "", false
-	}
-	if _, replaced := changed[flag]; !replaced {
-		return flag, value, true
-	}
-	maps.DeleteFunc(changed, func(_, value string) bool { return value == "" })
-	for newFlag, newValue := range changed {
-		return newFlag, newValue, len(changed) == 1
-	}
-	return "", "", true
-}
-
 // Translate returns how settings have to be changed for a release, by flag; an empty value
-// means that the setting has to be removed. undecided are the flags for which a person has to
-// decide: see Replacement. Defaults that differ between releases are not set.
+// means that the setting has to be removed. undecided are the flags without which etcd would lack
+// something that clients or members may rely on, so that a person has to decide; Advice says what to do.
+// Defaults that differ between releases are not set.
 func Translate(release string, settings map[string]string) (changed map[string]string, undecided []string) {
 	release, known := Release(release)
 	if !known {

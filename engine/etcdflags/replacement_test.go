@@ -61,13 +61,17 @@ func TestReplacement(t *testing.T) {
 		{"3.8", "discovery=x", "discovery=x"}, // not known yet
 	} {
 		flag, value, _ := strings.Cut(c.set, "=")
-		newFlag, newValue, ok := etcdflags.Replacement(c.release, flag, value)
-		got := newFlag + "=" + newValue
-		switch {
-		case !ok:
+		settings := map[string]string{flag: value}
+		changed, undecided := etcdflags.Translate(c.release, settings)
+		maps.Copy(settings, changed)
+		got := ""
+		for flag, value := range settings {
+			if value != "" {
+				got += flag + "=" + value
+			}
+		}
+		if len(undecided) > 0 {
 			got = "?"
-		case newFlag == "":
-			got = ""
 		}
 		if got != c.want {
 			t.Errorf("%s --%s: got %q, want %q", c.release, c.set, got, c.want)

@@ -139,7 +139,6 @@ var (
 	ErrDrift         = outcome.ErrDrift
 	ErrUnknownEffect = outcome.ErrUnknownEffect
 	ErrInterrupted   = outcome.ErrInterrupted
-	ErrLeftBehind    = outcome.ErrLeftBehind
 )
 
 // ExitCode is the exit code of the program for an error of this package.
@@ -262,11 +261,8 @@ func MatchesPlan(planned, now cty.Value) bool { return evaluate.MatchesPlan(plan
 // Lease is an engine's exclusive right to change a cluster.
 type Lease = lease.Lease
 
-// Types for the removal of secrets.
-type (
-	Scrubber    = redact.Scrubber
-	ScrubWriter = redact.ScrubWriter
-)
+// Scrubber removes secrets from text.
+type Scrubber = redact.Scrubber
 
 // ScrubJSON applies scrub, such as Scrubber.String, to one or more JSON documents, and keeps them valid.
 func ScrubJSON(documents string, scrub func(string) string) string {

@@ -173,4 +173,7 @@ func TestDefineRefuses(t *testing.T) {
 	s := everySpec()
 	s.Report = func(everyArgs, everyState) everyResults { return everyResults{} }
 	try("report on a change", func() { engine.Define(s) })
+	s = everySpec()
+	s.Purpose = engine.AddsMember
+	try("a purpose without a deed", func() { engine.Define(s) })
 }

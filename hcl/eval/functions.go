@@ -1,7 +1,6 @@
 package eval
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -52,13 +51,6 @@ func Table(files *Templates, dir string) map[string]function.Function {
 		table[f.Name] = f.Impl
 	}
 	return table
-}
-
-// FunctionNames lists the names of all functions, sorted.
-//
-// Deprecated: etcdplay does not use it.
-func FunctionNames() []string {
-	return slices.Sorted(maps.Keys(Table(nil, "")))
 }
 
 // RefusedFunctions lists functions of other tools that this language leaves out

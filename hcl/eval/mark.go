@@ -1,8 +1,6 @@
 package eval
 
 import (
-	"slices"
-
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -27,43 +25,4 @@ func Reveal(v cty.Value) cty.Value {
 	}
 	v, _ = v.UnmarkDeep()
 	return v
-}
-
-// minSecret is the length in bytes from which a sensitive string is removed
-// from output. Shorter ones occur in ordinary text, and removing them would
-// garble it.
-const minSecret = 4
-
-// Secrets lists the known sensitive strings in v, including keys of maps, each
-// once. They must be removed from every text that is shown. Strings of fewer
-// than four bytes are left out.
-func Secrets(v cty.Value) []string {
-	var found []string
-	collectSecrets(v, false, &found)
-	slices.Sort(found)
-	return slices.Compact(found)
-}
-
-func collectSecrets(v cty.Value, inside bool, found *[]string) {
-	if v == cty.NilVal {
-		return
-	}
-	inside = inside || v.HasMark(Sensitive)
-	v, _ = v.Unmark()
-	if !v.IsKnown() || v.IsNull() {
-		return
-	}
-	switch ty := v.Type(); {
-	case ty == cty.String:
-		if s := v.AsString(); inside && len(s) >= minSecret {
-			*found = append(*found, s)
-		}
-	case v.CanIterateElements():
-		for k, e := range v.Elements() {
-			if inside && ty.IsMapType() {
-				collectSecrets(k, true, found)
-			}
-			collectSecrets(e, inside, found)
-		}
-	}
 }

@@ -208,11 +208,6 @@ func TestSensitive(t *testing.T) {
 			"map":  cty.MapVal(map[string]cty.Value{"keyed": cty.NullVal(cty.String)}),
 		}).Mark(Sensitive),
 	})
-	got := Secrets(v)
-	want := []string{"inner", "keyed", "s3cr3t"}
-	if len(got) != len(want) || got[0] != want[0] || got[1] != want[1] || got[2] != want[2] {
-		t.Errorf("got %q, want %q", got, want)
-	}
 	if !IsSensitive(v) || IsSensitive(Reveal(v)) || IsSensitive(cty.NilVal) {
 		t.Error("marks are not told")
 	}

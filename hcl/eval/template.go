@@ -250,15 +250,6 @@ func (t *Template) checkFunctions() error {
 	return err
 }
 
-// Names lists the names that the template uses, in the order of their first use.
-func (t *Template) Names() []string {
-	var names []string
-	for _, u := range t.uses {
-		names = append(names, u.name)
-	}
-	return names
-}
-
 // Missing returns an error if the template uses a name that is not in given.
 // The error names the first one and its line.
 func (t *Template) Missing(given []string) error {

@@ -45,15 +45,6 @@ func hideShippedNames(site, base *Playbook) (found engine.Diagnostics) {
 	return found
 }
 
-// RenameHiddenLocals lets a site playbook and its base each keep their own local of the same
-// name, if yields accepts the file of the base's local. It changes the base: that local and all
-// references to it get a name that is free. Call it before Extend, which does this itself for shipped playbooks.
-func RenameHiddenLocals(site, base *Playbook, yields func(*File) bool) {
-	hideNames(site, base, func(d declaration) bool {
-		return slices.ContainsFunc(base.Locals, func(l *Local) bool { return l.Expr.NameRange == d.at && yields(l.Expr.File) })
-	})
-}
-
 // knows reports whether the site playbook p was written for a base that had this name already. To
 // declare it again is a mistake then.
 func (p *Playbook) knows(base *Playbook, s symbol) bool {

@@ -86,7 +86,7 @@ func checkFetch(a fetchArgs) error {
 	return nil
 }
 
-// asName returns what is asked for as FetchSnapshot takes it.
+// asName returns what is asked for as FetchSource takes it.
 func (a fetchArgs) asName() string {
 	if a.At != "" {
 		return sourcename.MomentPrefix + a.At
@@ -313,26 +313,20 @@ func IsChoice(text string) bool {
 	return text == latest || isTime || engine.IsRunID(text)
 }
 
-// FetchSnapshot does what etcd_backup_fetch does. It returns the path of the snapshot, below l.StateDir,
-// which stays until l.Kept is closed and Tidy is called, and what the operator has to know about the choice. For the name at:MOMENT, b is the backup that the
-// snapshot was built from, but with the Snapshot, TotalKeys, Revision and Taken of that moment.
-func FetchSnapshot(ctx context.Context, l engine.Look, name string) (path string, b Backup, notes []string, err error) {
-	s, err := FetchSource(ctx, l, name, l.StateDir)
-	return s.Path, s.Backup, s.Notes, err
-}
-
-// FetchedSource has the results of FetchSnapshot.
+// FetchedSource is a snapshot on this machine, made from a backup or a recording.
 type FetchedSource struct {
-	Path   string
+	Path string // stays until Look.Kept is closed and Tidy is called
+	// Backup is, for the name at:MOMENT, the backup that the snapshot was built from, but with the Snapshot, TotalKeys,
+	// Revision and Taken of that moment.
 	Backup Backup
-	Notes  []string
+	Notes  []string // what the operator has to know about the choice
 	// Mismatch is the note for a moment whose keys do not have the recorded hash; else "". Such keys must not be written
 	// to a cluster without the operator's confirmation.
 	Mismatch string
 	At       string // the value of at that chooses the same moment again
 }
 
-// FetchSource is FetchSnapshot with the snapshot below dir. l.StateDir is then only searched for segments that wait.
+// FetchSource does what etcd_backup_fetch does, with the snapshot below dir. l.StateDir is only searched for segments that wait.
 func FetchSource(ctx context.Context, l engine.Look, name, dir string) (FetchedSource, error) {
 	a := fetchArgs{Name: name, AllowDoubts: true}
 	if at, isMoment := strings.CutPrefix(name, sourcename.MomentPrefix); isMoment {

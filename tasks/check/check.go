@@ -58,13 +58,6 @@ func Run(ctx context.Context, l engine.Look, endpoints []string, o Options) (Rep
 	return r, ctx.Err()
 }
 
-// Judge finds what is wrong. The same observations always have the same findings, worst first.
-func Judge(f Facts) Report {
-	r := judge(f.toInternal())
-	r.Hosts = f.Hosts
-	return r
-}
-
 // FindEphemeralData returns only the findings with the code data-ephemeral, without asking any member. Hosts that
 // cannot be read are left out.
 func FindEphemeralData(ctx context.Context, l engine.Look, hosts []string) []Finding {
@@ -96,7 +89,7 @@ func judge(f facts.Facts) Report {
 	return Report{
 		Unapplied: unapplied, Level: d.Level, Verdict: w.Verdict(), Findings: listFindings(d), Speed: w.Speed(), maySalvage: len(d.ListUntriedSalvages()) > 0,
 		LeftOut: w.DescribeLeftOut(), needsComparison: d.NeedsComparison(), mayCompareKeys: keysTimedOut || d.IsComparisonWorthFinishing(),
-		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: lists.Map(f.Hosts, newHostFacts), At: f.Now,
+		Cluster: f.Cluster, Members: f.Members, Leases: f.Leases, Hosts: f.Hosts, At: f.Now,
 		TimedOut: lists.Map(d.ListWorthRepeating(), func(n facts.NotRead) SlowReading {
 			return SlowReading{What: wording.NameReading(n), Advances: f.IsAdvancing(n)}
 		}),

@@ -36,7 +36,7 @@ func (f *fixture) examine(i int) *datadir.Observation {
 	for _, m := range healthy(len(f.Hosts)).Cluster.Members {
 		d.Outline.Members = append(d.Outline.Members, datadir.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
 	}
-	f.Hosts[i].Examined, f.Hosts[i].Evidence = true, Evidence{Data: d}
+	f.Hosts[i].Examined, f.Hosts[i].Evidence = true, facts.Evidence{Data: d}
 	return d
 }
 
@@ -316,14 +316,14 @@ func TestDiagnosis(t *testing.T) {
 		"restored by a run, which could not write the inventory": {
 			members: 1, change: func(f *fixture) {
 				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
-				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []RunFacts{{ID: "r1", Succeeded: true}}
+				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []facts.Run{{ID: "r1", Succeeded: true}}
 			},
 			want: "settings",
 		},
 		"restored by a run, which was aborted before the start": {
 			members: 1, change: func(f *fixture) {
 				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
-				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []RunFacts{{ID: "r1"}}
+				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []facts.Run{{ID: "r1"}}
 			},
 			want: "settings",
 		},
@@ -352,10 +352,10 @@ func TestDiagnosis(t *testing.T) {
 			change: func(f *fixture) { f.stop(2); f.Cluster.Members = f.Cluster.Members[:2] }, want: "data c",
 		},
 		"masked by an open run": {
-			change: func(f *fixture) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []facts.Run{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",
 		},
 		"masked by a closed run": {
-			change: func(f *fixture) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1"}} },
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []facts.Run{{ID: "r1"}} },
 			want:   "start-member hosts=b",
 		},
 		"removed by hand": {
@@ -365,14 +365,14 @@ func TestDiagnosis(t *testing.T) {
 		"removed by a run": {
 			change: func(f *fixture) {
 				f.fail(2)
-				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true}}
+				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []facts.Run{{ID: "r1", Succeeded: true}}
 			},
 		},
 		"removed by an earlier repair, which then needed a person": {
 			change: func(f *fixture) {
 				f.stop(2)
 				f.Hosts[2].NoData = true
-				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true, Rejoins: true}}
+				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []facts.Run{{ID: "r1", Succeeded: true, Rejoins: true}}
 			},
 			want: "join-member new=c",
 		},
@@ -519,12 +519,12 @@ func TestDiagnosis(t *testing.T) {
 			members: 2, change: func(f *fixture) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",
 		},
 		"a power cut during a replacement": {
-			change: func(f *fixture) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "start-member hosts=a,c",
+			change: func(f *fixture) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []facts.Run{{ID: "r1", Open: true}} }, want: "start-member hosts=a,c",
 		},
 		"a restore has failed at the start of etcd": {
 			members: 1, change: func(f *fixture) {
 				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
-				f.Hosts[0].Evidence.RestoredBy, f.Hosts[0].ExitCode, f.Runs = "r1", 126, []RunFacts{{ID: "r1", Open: true}}
+				f.Hosts[0].Evidence.RestoredBy, f.Hosts[0].ExitCode, f.Runs = "r1", 126, []facts.Run{{ID: "r1", Open: true}}
 			},
 			want: "resume r1; program a",
 		},
@@ -535,7 +535,7 @@ func TestDiagnosis(t *testing.T) {
 			change: func(f *fixture) {
 				f.stop(1)
 				f.moveMember(1)
-				f.Hosts[1].HeldBy, f.Hosts[1].NoData, f.Runs = "r1", true, []RunFacts{{ID: "r1"}}
+				f.Hosts[1].HeldBy, f.Hosts[1].NoData, f.Runs = "r1", true, []facts.Run{{ID: "r1"}}
 			},
 		},
 		"all are on spares": {
@@ -545,25 +545,29 @@ func TestDiagnosis(t *testing.T) {
 			members: 1, change: func(f *fixture) {
 				f.fail(0)
 				f.moveMember(0)
-				f.Move.Hosts, f.Runs = []string{"new"}, []RunFacts{{ID: "r1", Open: true, ClusterID: "c1"}}
+				f.Move.Hosts, f.Runs = []string{"new"}, []facts.Run{{ID: "r1", Open: true, ClusterID: "c1"}}
 			},
 			want: "resume r1; abort r1",
 		},
 		"all are on spares, and are down": {
-			change: func(f *fixture) { f.cutPower(); f.addBackup(30); f.Move = Move{Hosts: []string{"new"}, IsWhole: true} }, want: "settings",
+			change: func(f *fixture) {
+				f.cutPower()
+				f.addBackup(30)
+				f.Move = facts.Move{Hosts: []string{"new"}, IsWhole: true}
+			}, want: "settings",
 		},
 		"the quorum is lost for good during a replacement": {
 			change: func(f *fixture) {
 				d := f.cutPower()
 				damage(d[0])
-				d[1].Removed, f.Hosts[1].HeldBy, f.Runs = true, "r1", []RunFacts{{ID: "r1", Open: true}}
+				d[1].Removed, f.Hosts[1].HeldBy, f.Runs = true, "r1", []facts.Run{{ID: "r1", Open: true}}
 			},
 			want: "recover-quorum-v3",
 		},
 		"a restore is half done": {
 			change: func(f *fixture) {
 				f.cutPower()
-				f.Hosts[1].HeldBy, f.Hosts[2].HeldBy, f.Runs = "r1", "r1", []RunFacts{{ID: "r1", Open: true}}
+				f.Hosts[1].HeldBy, f.Hosts[2].HeldBy, f.Runs = "r1", "r1", []facts.Run{{ID: "r1", Open: true}}
 			},
 			want: "resume r1",
 		},

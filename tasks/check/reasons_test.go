@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 )
 
 func TestReasons(t *testing.T) {
@@ -94,11 +95,11 @@ func TestRemovedByOpenRun(t *testing.T) {
 	for voters, want := range map[int]string{2: "run", 3: "resume"} {
 		f := withData(3)
 		damage(f.cutPower()[0])
-		run := RunFacts{ID: "r1", Open: true, ClusterID: "c1"}
+		run := facts.Run{ID: "r1", Open: true, ClusterID: "c1"}
 		for _, h := range f.InventoryHosts[:voters] {
 			run.PeerURLs = append(run.PeerURLs, h.Member.PeerURLs...)
 		}
-		f.Runs, f.Hosts[2].HeldBy = []RunFacts{run}, run.ID
+		f.Runs, f.Hosts[2].HeldBy = []facts.Run{run}, run.ID
 		if _, got, _ := judge(f.Facts).ChooseRemedy(func(Remedy) bool { return false }); got.Verb != want {
 			t.Errorf("the run has left %d voters: got %q, want the verb %s", voters, got.Command, want)
 		}

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +16,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/rogpeppe/go-internal/diff"
 
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 )
 
@@ -45,9 +43,6 @@ func TestRecordedFacts(t *testing.T) {
 				if !strings.HasSuffix(found.Cause, ".") || !strings.HasSuffix(found.Cure, ".") {
 					t.Errorf("%s: a sentence is missing in %+v", name, found)
 				}
-			}
-			if !reflect.DeepEqual(lists.Map(r.Hosts, HostFacts.toInternal), f.Hosts) {
-				t.Errorf("%s: Judge would get other facts from Report.Hosts", name)
 			}
 		}
 	}

@@ -20,7 +20,7 @@ type Report struct {
 	Findings  []Finding
 	Cluster   world.Cluster
 	Members   []MemberFacts          // in the order of Cluster.Members
-	Hosts     []HostFacts            // in the order of Options.Hosts
+	Hosts     []*HostFacts           // in the order of Options.Hosts
 	Unapplied map[string][]Unapplied // by host; it lacks the hosts whose settings are not known
 	Speed     *Speed                 // nil without Options.SampleTime, or if the members are not known
 	Leases    etcd.Leases
@@ -46,7 +46,7 @@ func (r Report) NeedsComparison() bool { return r.needsComparison }
 
 // HasUnfinishedTrial reports whether a check with Options.TrialTime may know more about the data of the members.
 func (r Report) HasUnfinishedTrial() bool {
-	isUnfinished := func(h HostFacts) bool { return h.all != nil && h.all.Trial.Outcome == datatrial.Unfinished }
+	isUnfinished := func(h *HostFacts) bool { return h.Trial.Outcome == datatrial.Unfinished }
 	return r.maySalvage || r.mayCompareKeys || slices.ContainsFunc(r.Hosts, isUnfinished)
 }
 
@@ -54,8 +54,8 @@ func (r Report) HasUnfinishedTrial() bool {
 func (r Report) TrialTime() time.Duration {
 	bytes := capacity.LargestDatabase(r.Cluster.Members)
 	for _, h := range r.Hosts {
-		if h.all != nil && h.all.Data != nil {
-			bytes = max(bytes, h.all.Data.Size)
+		if h.Data != nil {
+			bytes = max(bytes, h.Data.Size)
 		}
 	}
 	return 10*time.Minute + progress.AtSlowRate(3*bytes)

@@ -83,7 +83,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"expired, in a renewal that was killed": {
 			change: func(f *fixture) {
-				f.Members[1].Certificates[1].Until, f.Runs = now.AddDate(0, 0, -1), []RunFacts{{ID: "r", Playbook: "renew-certificates", Open: true}}
+				f.Members[1].Certificates[1].Until, f.Runs = now.AddDate(0, 0, -1), []facts.Run{{ID: "r", Playbook: "renew-certificates", Open: true}}
 			},
 			only: "certificate-expires", want: "critical certificate-expires b, needs certificate [b], renew-certificates" + renew,
 		},
@@ -128,26 +128,26 @@ func TestJudgeEvidence(t *testing.T) {
 		"a removed member waits for its quorum": {
 			change: func(f *fixture) {
 				f.InventoryHosts[0].Member.PeerURLs = f.Cluster.Members[0].PeerURLs
-				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, ClusterID: "c0", PeerURLs: f.Cluster.Members[0].PeerURLs}}
+				f.Strays = []facts.Stray{{Host: "d", UnitRuns: true, ClusterID: "c0", PeerURLs: f.Cluster.Members[0].PeerURLs}}
 			},
 			want: "critical stray-etcd d, stop-stray hosts=d", says: "old data of this cluster",
 		},
 		"another cluster without a quorum": {
 			change: func(f *fixture) {
-				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, ClusterID: "c0"}}
+				f.Strays = []facts.Stray{{Host: "d", UnitRuns: true, ClusterID: "c0"}}
 			},
 			want: "warning stray-etcd d, needs data [d], stop-stray hosts=d by hand",
 		},
 		"another cluster serves": {
 			change: func(f *fixture) {
 				serves := etcd.Stray{ClusterID: "c0", Serves: true}
-				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: serves}, {Host: "e", UnitRuns: true, Stray: serves}}
+				f.Strays = []facts.Stray{{Host: "d", UnitRuns: true, Stray: serves}, {Host: "e", UnitRuns: true, Stray: serves}}
 			},
 			want: "critical stray-etcd d and e, needs data [d e], stop-stray hosts=d,e by hand",
 		},
 		"another program listens on a spare, and a member on another": {
 			change: func(f *fixture) {
-				f.Strays = []StrayFacts{{Host: "d"}, {Host: "e", UnitRuns: true, ClusterID: "c1", MemberID: "2", Serves: true}}
+				f.Strays = []facts.Stray{{Host: "d"}, {Host: "e", UnitRuns: true, ClusterID: "c1", MemberID: "2", Serves: true}}
 			},
 		},
 		"the followers are apart": {

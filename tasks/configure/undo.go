@@ -49,6 +49,9 @@ func (s undoState) results() undoResults {
 func Undo() *engine.Type {
 	return engine.Define(engine.Spec[undoArgs, undoState, undoResults]{
 		Name: "etcd_configure_undo", Purpose: engine.RevertsSettings,
+		DeedOf: func(a undoArgs, unknown map[string]bool) engine.Deed {
+			return engine.Deed{Unit: plans.ValueOr(a.Unit, ""), IsVague: unknown["unit"]}
+		},
 		Doc: "Puts back the files that etcd_configure with keep = true has changed in this run, with all their attributes. " +
 			"A file that it created is removed. The unit itself is not restarted.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.35},

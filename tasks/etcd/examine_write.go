@@ -27,20 +27,8 @@ type Write struct {
 // SumValue returns what a Write has instead of the value.
 func SumValue(value []byte) string { return fmt.Sprintf("%x", sha256.Sum256(value)) }
 
-// LacksWrite reports whether the member at the endpoint proves that its cluster has passed the revision of
-// the write without it. The two then have different histories. It is false if that cannot be told.
-func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks bool) {
-	lacks, _ = FindWrite(ctx, l, endpoint, w)
-	return lacks
-}
-
-// FindWrite is LacksWrite. It also reports whether the member proves that its cluster has not reached the revision.
-func FindWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks, isBehind bool) {
-	lacks, isBehind, _ = SeekWrite(ctx, l, endpoint, w) // an error proves nothing
-	return lacks, isBehind
-}
-
-// SeekWrite is FindWrite, with an error if the member has not answered the question.
+// SeekWrite asks the member at the endpoint for a write. lacks says that its cluster has passed the revision without the
+// write, so the two have different histories. isBehind says that it has not reached the revision. An error proves neither.
 func SeekWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks, isBehind bool, err error) {
 	a, err := access.New(l, Reach{Endpoints: []string{endpoint}})
 	if err != nil {

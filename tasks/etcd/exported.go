@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
-	"github.com/etcdplay/etcdplay/tasks/etcd/internal/auth"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/trust"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/credential"
@@ -26,12 +25,6 @@ type (
 	ViaTLS = access.ViaTLS
 	// Reach is the arguments that say how the cluster is reached.
 	Reach = access.Reach
-	// CertificatesArgs is the arguments of etcd_certificates.
-	CertificatesArgs = trust.CertificatesArgs
-	// CertificatesResults is the results of etcd_certificates.
-	CertificatesResults = trust.CertificatesResults
-	// Presence is the argument that the declaring types share.
-	Presence = auth.Presence
 	// CertificateFiles is the files for TLS that etcd would start with on a host.
 	CertificateFiles = trust.CertificateFiles
 	// Certificate is a certificate that a member shows at one of its URLs.

@@ -31,6 +31,9 @@ import (
 func forceNewClusterType() *engine.Type {
 	return engine.Define(engine.Spec[forceArgs, forceState, forceResults]{
 		Name: "etcd2_force_new_cluster", Purpose: engine.RecoversCluster,
+		DeedOf: func(a forceArgs, unknown map[string]bool) engine.Deed {
+			return engine.Deed{Unit: a.Unit, IsVague: unknown["unit"]}
+		},
 		Doc: "Starts a member whose settings force a new cluster, and waits until it is the only member. This removes all other members permanently. " +
 			"The data directory has to contain a member's WAL, because etcd would otherwise create an empty cluster without an error. etcd has to be " +
 			"stopped on the other hosts, because they would otherwise form a second cluster. Remove the settings afterwards in an always block, before adding members.",

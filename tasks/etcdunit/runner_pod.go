@@ -14,8 +14,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
-// NoPod says of a host of a cluster under kubeadm that it has no pod of etcd, and what to do.
-const NoPod = "kubeadm has not made a member there. A new node joins with kubeadm join --control-plane, which adds its member itself"
+// noPod says of a host of a cluster under kubeadm that it has no pod of etcd, and what to do.
+const noPod = "kubeadm has not created a member there. A new node joins with kubeadm join --control-plane, which adds its member itself"
 
 // podRunner is the Runner for kubeadm's static pod.
 type podRunner struct{}
@@ -142,7 +142,7 @@ func (podRunner) traits() Traits {
 		restart = "the node's API server is stopped and started with etcd; kubelet is restarted if it does not start etcd"
 	)
 	return Traits{
-		Service: "kubelet.service", IsManaged: true, Missing: NoPod,
+		Service: "kubelet.service", IsManaged: true, Missing: noPod,
 		Kind: "a static pod", Manager: "kubeadm", HasHostNetwork: true, StagesEdits: true, IsSlowToRestart: true, NeedsTransientUnits: true,
 		WhyNoProbe: "the kubelet would start the pod again after a reboot in the middle of a probe",
 		SlowStart: "Otherwise kubelet restarts etcd, and the transfer begins again. " +

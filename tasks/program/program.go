@@ -39,6 +39,9 @@ func Program() *engine.Type {
 			"otherwise the binary replaces the link. With a release archive as the source, etcdctl and etcdutl beside etcd are replaced too. " +
 			"For a unit that starts a container, only the image is fetched: etcd_configure changes its tag.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Timeout: 20 * time.Minute, Check: check,
+		DeedOf: func(a args, unknown map[string]bool) engine.Deed {
+			return engine.Deed{Unit: plans.ValueOr(a.Unit, ""), IsVague: unknown["unit"]}
+		},
 		Usual: engine.Usual{Seconds: 1.7, Unsure: true}, Purpose: engine.ReplacesProgram,
 		ReachOf: reachOf, Observe: observe, Plan: plans.Saying("install etcd", plan), Guard: guard, Apply: apply, Settle: settle, Verify: verify, Advance: advance,
 		Footprint: footprint,

@@ -25,6 +25,9 @@ func Undo() *engine.Type {
 			"read its data. It is also refused while the last member runs that version, since the cluster can then move on at any moment: stop " +
 			"the member first. If a package installed the new binary, the package stays installed, and only its binary is the old one.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Adapts: true,
+		DeedOf: func(a undoArgs, unknown map[string]bool) engine.Deed {
+			return engine.Deed{Unit: plans.ValueOr(a.Unit, ""), IsVague: unknown["unit"]}
+		},
 		Usual:   engine.Usual{Seconds: 0.5},
 		Observe: observeUndo, Plan: plans.Saying("put back the old etcd", planUndo), Guard: guardUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
 	})

@@ -9,7 +9,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/jobs/start"
 )
@@ -38,8 +37,3 @@ func MaskedBy(ctx context.Context, r conn.Reader, u conn.Unit) (run string, err 
 
 // DataOf reads which member and cluster the data on the task's host belongs to. If it cannot be read, the result is unknown.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return inspect.DataOf(ctx, l) }
-
-// OwnerOfData reads whose data a host has in dir, wherever the settings of its etcd place the WAL.
-func OwnerOfData(ctx context.Context, host conn.Reader, dir string, next etcdunit.Start) (world.Data, error) {
-	return inspect.OwnerOfData(ctx, host, dir, next)
-}

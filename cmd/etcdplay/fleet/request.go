@@ -7,9 +7,6 @@ import "time"
 // worker, etcdplay replaces itself with that program, with the arguments "worker" and a Request.
 const WorkerProgram = "etcdplay-fleet"
 
-// Protocol is the first value of Request.Protocol.
-const Protocol = 1
-
 // CurrentProtocol changes with the meaning of requests, jobs and events. Both programs must have the same.
 const CurrentProtocol = 2
 

@@ -184,5 +184,6 @@ type given struct {
 
 func (g given) Eval(*engine.Scope) (cty.Value, engine.Diagnostics) { return g.value(), nil }
 func (g given) Tasks() []string                                    { return nil }
+func (g given) UsesAny(string, []string) bool                      { return false }
 func (g given) Values(*engine.Scope) []engine.NamedValue           { return nil }
 func (g given) Range() engine.Range                                { return g.at }

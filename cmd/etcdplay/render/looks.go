@@ -19,33 +19,24 @@ type Looks struct {
 
 	mu    sync.Mutex
 	begun time.Time // of the first Tick
-	// tasks are being observed, in the order of their start. A slice would make the released type incomparable.
-	tasks *[]*live
-}
-
-func (l *Looks) listObserved() []*live {
-	if l.tasks == nil {
-		return nil
-	}
-	return *l.tasks
+	tasks []*live   // that are being observed, in the order of their start
 }
 
 // Event notes an event of a plan that is being made.
 func (l *Looks) Event(ev runs.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	observed := l.listObserved()
 	if ev.Kind == runs.TaskStart {
-		l.tasks = new(append(observed, &live{entry: ev.Entry, since: ev.Time, told: ev.Time}))
+		l.tasks = append(l.tasks, &live{entry: ev.Entry, since: ev.Time, told: ev.Time})
 		return
 	}
-	i := slices.IndexFunc(observed, func(task *live) bool { return ev.Entry == nil || task.entry == ev.Entry })
+	i := slices.IndexFunc(l.tasks, func(task *live) bool { return ev.Entry == nil || task.entry == ev.Entry })
 	switch {
 	case i < 0:
 	case ev.Kind == runs.TaskEnd:
-		l.tasks = new(slices.Delete(observed, i, i+1))
+		l.tasks = slices.Delete(l.tasks, i, i+1)
 	default:
-		observed[i].takeProgress(ev, l.Screen)
+		l.tasks[i].takeProgress(ev, l.Screen)
 	}
 }
 
@@ -56,8 +47,7 @@ func (l *Looks) Tick(now time.Time) {
 	if l.begun.IsZero() {
 		l.begun = now
 	}
-	observed := l.listObserved()
-	task, others := chooseShown(observed), len(observed)-1
+	task, others := chooseShown(l.tasks), len(l.tasks)-1
 	isSlow := task != nil && now.Sub(task.since) >= quick
 	switch {
 	case isSlow && l.Screen.Live:

@@ -39,9 +39,6 @@ type Host struct {
 // HasEtcd reports whether the host has a unit that starts something.
 func (h *Host) HasEtcd() bool { return len(h.Start.Argv) > 0 }
 
-// Runs reports whether etcd runs on the host.
-func (h *Host) Runs() bool { return h.Unit.ActiveState == "active" }
-
 // FileSystems returns those of the host that a playbook may write to.
 func (h *Host) FileSystems() []sandbox.FileSystem { return h.fileSystems }
 

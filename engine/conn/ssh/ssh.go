@@ -88,21 +88,6 @@ func Open(c Config) (*Host, error) {
 	return h, nil
 }
 
-// Dial is Open followed by Connect.
-//
-// Deprecated: Use [Open] and [Host.Connect].
-func Dial(ctx context.Context, c Config) (*Host, error) {
-	h, err := Open(c)
-	if err != nil {
-		return nil, err
-	}
-	if err := h.Connect(ctx); err != nil {
-		h.Close()
-		return nil, err
-	}
-	return h, nil
-}
-
 // Connect makes the connection, and so checks the host key, the login and the
 // privileges. It changes nothing.
 func (h *Host) Connect(ctx context.Context) error {

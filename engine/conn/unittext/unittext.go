@@ -101,16 +101,3 @@ func shorten(line string) string {
 	}
 	return strings.ToValidUTF8(line[:most], "") + "…"
 }
-
-// Last returns the value of a setting that counts only once, such as User=: the last one. ok
-// is false if no file sets it.
-//
-// Deprecated: etcdplay does not use it. Take the last of the settings with that name.
-func Last(settings []Setting, section, name string) (s Setting, ok bool) {
-	for _, each := range settings {
-		if each.Section == section && each.Name == name {
-			s, ok = each, true
-		}
-	}
-	return s, ok
-}

@@ -48,17 +48,7 @@ func ArgumentsUse(t *engine.Task, other string, results []string) bool {
 	return slices.ContainsFunc(listArguments(t), func(e engine.Expr) bool { return ExprUses(e, other, results) })
 }
 
-// selective is an expression that knows which results of a task it uses. engine.Expr is released, so it cannot get
-// this method.
-type selective interface {
-	Results(task string) []string
-}
-
 // ExprUses reports whether e, which may be nil, uses one of these results of the task.
 func ExprUses(e engine.Expr, task string, results []string) bool {
-	if len(results) == 0 || !ExprRefersTo(e, task) {
-		return false
-	}
-	s, isSelective := e.(selective)
-	return !isSelective || slices.ContainsFunc(s.Results(task), func(name string) bool { return slices.Contains(results, name) })
+	return len(results) > 0 && ExprRefersTo(e, task) && e.UsesAny(task, results)
 }

@@ -1,6 +1,7 @@
 package next
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +24,17 @@ func newType(name string, purpose engine.Purpose, kind engine.Kind, args ...stri
 	return t
 }
 
+func newUnitType() *engine.Type {
+	type args struct {
+		State string `play:"state"`
+	}
+	return engine.Define(engine.Spec[args, bool, struct{}]{
+		Name: "unit", Doc: "Runs the member's unit.", Purpose: engine.RunsUnit, Effect: engine.Change, Where: engine.OnHost,
+		DeedOf: func(a args, _ map[string]bool) engine.Deed { return engine.Deed{State: engine.UnitState(a.State)} },
+		Apply:  func(context.Context, engine.Hands, args, bool) (struct{}, error) { return struct{}{}, nil },
+	})
+}
+
 // deed is a task that TestAchievements can name.
 type deed struct {
 	*engine.Type
@@ -32,7 +44,7 @@ type deed struct {
 
 func listDeeds() map[string]deed {
 	var text engine.Kind
-	exec, unit := newType("exec", "", text, "argv"), newType("unit", engine.RunsUnit, text, "state")
+	exec, unit := newType("exec", "", text, "argv"), newUnitType()
 	move, file := newType("move", engine.MovesData, engine.AbsPath, "from", "to"), newType("file", "", engine.AbsPath, "path")
 	remove := newType("remove", engine.RemovesMember, engine.MemberID, "id")
 	return map[string]deed{

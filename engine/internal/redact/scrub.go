@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"io"
 	"maps"
 	"net/url"
 	"slices"
@@ -40,7 +39,6 @@ type Scrubber struct {
 	names     map[string]bool   // see AddNames
 	echoed    map[string]bool   // see noteEchoes
 	replacers replacers
-	longest   int
 }
 
 // Add adds a secret to remove. It ignores secrets of fewer than four bytes. If a secret has
@@ -71,7 +69,6 @@ func (s *Scrubber) rebuild() {
 	})
 	var all, strong, simple, ordinary []string
 	for _, f := range forms {
-		s.longest = max(s.longest, len(f))
 		all = append(all, f, secret.Masked)
 		pair := []string{f, secret.Masked + f[len(strings.TrimRight(f, "\n")):]}
 		switch s.classify(s.known[f]) {
@@ -231,12 +228,6 @@ func (s *Scrubber) addMarked(v cty.Value, within bool) {
 	}
 }
 
-// MarkSecrets returns v with every string marked that contains a secret, so that journals and
-// saved plans leave it out even if the mark was lost on the way.
-func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
-	return markStrings(v, func(_ cty.Path, text string) string { return s.Known(text) })
-}
-
 // markStrings marks the strings that mask changes, and those that look like a secret.
 func markStrings(v cty.Value, mask func(cty.Path, string) string) cty.Value {
 	if v == cty.NilVal {
@@ -263,71 +254,3 @@ func (s *Scrubber) String(text string) string { return secret.Mask(Own(s, text))
 
 // Known returns text without the secrets that were added, wherever they occur.
 func (s *Scrubber) Known(text string) string { return s.current().all.mask(text) }
-
-// Writer returns a writer that removes secrets from what it writes to w, also if a secret is
-// split over several writes: it holds back the end of the text while a secret may begin
-// there. Flush writes the rest; call it at the end, and before waiting for the operator.
-func (s *Scrubber) Writer(w io.Writer) *ScrubWriter { return &ScrubWriter{scrub: s, to: w} }
-
-// ScrubWriter is what Scrubber.Writer returns. It may be used from several
-// goroutines.
-type ScrubWriter struct {
-	scrub *Scrubber
-	to    io.Writer
-
-	mu   sync.Mutex
-	held string
-}
-
-// Write reports all of p as written, although it may hold back a part.
-func (w *ScrubWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	text := w.held + string(p)
-	keep := w.scrub.partialSecret(text)
-	w.held = text[len(text)-keep:]
-	if _, err := io.WriteString(w.to, w.scrub.String(text[:len(text)-keep])); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
-
-// Flush writes what is held back.
-func (w *ScrubWriter) Flush() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	text := w.held
-	w.held = ""
-	_, err := io.WriteString(w.to, w.scrub.String(text))
-	return err
-}
-
-// partialSecret returns the length of the end of text that must be held back: the longest
-// one that is the beginning of a secret, and into which no complete secret reaches.
-func (s *Scrubber) partialSecret(text string) int {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for n := min(len(text), s.longest-1); n > 0; n-- {
-		end := text[len(text)-n:]
-		for f := range s.known {
-			if len(f) > n && strings.HasPrefix(f, end) {
-				return s.widen(text, n)
-			}
-		}
-	}
-	return 0
-}
-
-// widen moves the cut so that no secret is on both sides of it.
-func (s *Scrubber) widen(text string, keep int) int {
-	cut := len(text) - keep
-	for f := range s.known {
-		for i := max(0, cut-len(f)+1); i < cut; i++ {
-			if strings.HasPrefix(text[i:], f) {
-				cut = i
-				break
-			}
-		}
-	}
-	return len(text) - cut
-}

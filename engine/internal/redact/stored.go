@@ -36,8 +36,8 @@ func isOutsideResult(t *engine.Type, path cty.Path) bool {
 	return holdsOutsideText(name) || (isOpaque(t) && name != "status")
 }
 
-// MarkResults is Scrubber.MarkSecrets for the results of a task, whose type may be nil. An ordinary secret counts only
-// in results from outside.
+// MarkResults marks every result of a task that contains a secret, so that journals and saved plans leave it out even if
+// the mark was lost on the way. The type may be nil. An ordinary secret counts only in results from outside.
 func MarkResults(s *Scrubber, t *engine.Type, results cty.Value) cty.Value {
 	if t != nil && t.Role == engine.Calls {
 		return MarkOutput(s, results)

@@ -1,6 +1,7 @@
 package runnote
 
 import (
+	"context"
 	"encoding/json"
 	"testing"
 
@@ -11,29 +12,33 @@ import (
 )
 
 func TestNoteIntent(t *testing.T) {
-	type args = map[string]cty.Value
-	change := func(purpose engine.Purpose, host string, a args) planner.Entry {
-		return planner.Entry{Definition: &engine.Type{Purpose: purpose}, Effect: engine.Change, Place: engine.InPhase, Host: host, Args: cty.ObjectVal(a)}
+	change := func(host string, deed engine.Deed) planner.Entry {
+		typ := engine.Define(engine.Spec[struct{}, bool, struct{}]{
+			Name: "change", Doc: "Does the deed.", Purpose: deed.Purpose, Effect: engine.Change, Where: engine.OnHost,
+			DeedOf: func(struct{}, map[string]bool) engine.Deed { return deed },
+			Apply:  func(context.Context, engine.Hands, struct{}, bool) (struct{}, error) { return struct{}{}, nil },
+		})
+		return planner.Entry{Definition: typ, Effect: engine.Change, Place: engine.InPhase, Host: host, Args: cty.EmptyObjectVal}
 	}
-	unit := func(host, name, state string) planner.Entry {
-		return change(engine.RunsUnit, host, args{"unit": cty.StringVal(name), "state": cty.StringVal(state)})
+	unit := func(host, name string, state engine.UnitState) planner.Entry {
+		return change(host, engine.Deed{Purpose: engine.RunsUnit, Unit: name, State: state})
 	}
 	mask, start := unit("a", "etcd", "masked"), unit("a", "etcd", "started")
 	rescue, skipped := start, start
 	rescue.Place, skipped.Skipped = engine.InRescue, true
-	edit := change(engine.EditsSettings, "a", args{"settings": cty.MapVal(args{"x": cty.StringVal("1")})})
-	loop := change(engine.RunsUnit, "", nil)
+	edit := change("a", engine.Deed{Purpose: engine.EditsSettings, Edit: engine.Edit{Settings: []string{"x"}}})
+	loop := change("", engine.Deed{Purpose: engine.RunsUnit})
 	loop.Address, loop.Args = "task.start[*]", cty.NilVal
 
 	for intent, entries := range map[string][]planner.Entry{
 		`{"starts":["a"]}`:                              {mask, start},
 		`{"stops":["a"]}`:                               {mask, rescue, skipped, unit("a", "exporter", "started"), unit("a", "etcd", "enabled")},
 		`{"stops":["a"],"partial":true}`:                {mask, loop},
-		`{"starts":["b"],"stops":["a"],"forces":true}`:  {mask, change(engine.RecoversCluster, "b", nil)},
-		`{"restores":true}`:                             {change(engine.RestoresData, "a", nil), edit},
-		`{"undoes_restore":true}`:                       {change(engine.RestoresData, "a", args{"run": cty.UnknownVal(cty.String)})},
-		`{"changes_only_files":true,"temporary":["x"]}`: {edit, change(engine.RevertsSettings, "a", nil)},
-		`{}`: {change(engine.UpdatesMember, "", nil), edit},
+		`{"starts":["b"],"stops":["a"],"forces":true}`:  {mask, change("b", engine.Deed{Purpose: engine.RecoversCluster})},
+		`{"restores":true}`:                             {change("a", engine.Deed{Purpose: engine.RestoresData}), edit},
+		`{"undoes_restore":true}`:                       {change("a", engine.Deed{Purpose: engine.RestoresData, Undoes: true})},
+		`{"changes_only_files":true,"temporary":["x"]}`: {edit, change("a", engine.Deed{Purpose: engine.RevertsSettings})},
+		`{}`: {change("", engine.Deed{Purpose: engine.UpdatesMember}), edit},
 	} {
 		got, err := json.Marshal(describeIntent(engine.Cluster{Unit: "etcd"}, entries))
 		if err != nil || string(got) != intent {

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -37,7 +36,7 @@ func (j *judge) judgeTimers() {
 // followsMembers reports whether the timer will find a member that serves. After a failed run that is in doubt.
 func (j *judge) followsMembers(t facts.Timer) bool {
 	return !t.Failed && slices.ContainsFunc(j.Cluster.Members, func(m world.Member) bool {
-		return m.Health == world.Healthy && world.SharesAddress(strings.Fields(t.FollowsAt), append([]string{m.Endpoint}, m.ClientURLs...))
+		return m.Health == world.Healthy && world.SharesAddress(t.FollowsAt, append([]string{m.Endpoint}, m.ClientURLs...))
 	})
 }
 

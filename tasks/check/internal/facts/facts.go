@@ -118,11 +118,10 @@ type Timer struct {
 	Outdated       string // a sentence about its copy of the inventory; "" if that is up to date
 	Missing        string `json:",omitempty"` // a sentence, if it was installed from this machine and is gone
 	Update         string // the command that updates it, or installs it again
-	// FollowsAt is the client URLs at which it finds changed members by itself, separated by spaces, since the type
-	// is promised to be comparable. It is "" if Outdated has more than the members.
-	FollowsAt   string `json:",omitempty"`
-	Certificate string `json:",omitempty"` // that was issued for it, in PEM
-	Remove      string `json:",omitempty"` // the command after which it is no longer missed
+	// FollowsAt has the client URLs at which it finds changed members by itself; none if Outdated has more than the members.
+	FollowsAt   []string `json:",omitempty"`
+	Certificate string   `json:",omitempty"` // that was issued for it, in PEM
+	Remove      string   `json:",omitempty"` // the command after which it is no longer missed
 }
 
 // Naming is what the commands of a report need, so that they concern this cluster.

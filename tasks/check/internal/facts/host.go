@@ -286,8 +286,7 @@ func (h *Host) Runs() bool { return h.State == "active" || h.IsStarting() }
 // IsStarting reports whether etcd runs and has not said yet that it is ready.
 func (h *Host) IsStarting() bool { return h.State == "activating" && !h.Loops }
 
-// ActivityOrState returns Activity. Facts that lack it, such as those that a caller of check.Judge has made, show only
-// the state of the unit.
+// ActivityOrState returns Activity. If that was not read, it shows only the state of the unit.
 func (h *Host) ActivityOrState() world.HostEvidence {
 	if h.Activity != nil {
 		return *h.Activity

@@ -21,11 +21,12 @@ import (
 
 func TestPlanOfProbes(t *testing.T) {
 	step := func(purpose engine.Purpose, host string, args ...string) engine.Step {
-		values := map[string]cty.Value{}
+		texts, values := map[string]string{}, map[string]cty.Value{}
 		for pair := range slices.Chunk(args, 2) {
-			values[pair[0]] = cty.StringVal(pair[1])
+			texts[pair[0]], values[pair[0]] = pair[1], cty.StringVal(pair[1])
 		}
-		deed := (&engine.Type{Purpose: purpose}).DeedOf(cty.ObjectVal(values))
+		deed := engine.Deed{Purpose: purpose, Unit: texts["unit"], State: engine.UnitState(texts["state"]), Path: texts["path"]}
+		deed.Edit.SetsMember = texts["member"] != ""
 		return engine.Step{Type: cmp.Or(string(purpose), "exec"), Purpose: purpose, Deed: deed, Host: host, Args: cty.ObjectVal(values)}
 	}
 	write := func(file string, content cty.Value) engine.Step {

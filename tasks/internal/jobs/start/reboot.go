@@ -29,6 +29,7 @@ import (
 func Reboot() *engine.Type {
 	return engine.Define(engine.Spec[rebootArgs, rebootState, rebootResults]{
 		Name: "reboot", Purpose: engine.RebootsHost,
+		DeedOf: func(rebootArgs, map[string]bool) engine.Deed { return engine.Deed{HasOwnRules: true} },
 		Doc: "Reboots a host, and waits until it has a new boot ID and its etcd is active. For the member there, this is a " +
 			"restart, and is refused for the same reasons: see systemd_unit. It is also refused if etcd would not start at boot, if its data is in memory or in /tmp, and for the " +
 			"machine that runs etcdplay. A resumed run does not reboot a second time. In a sandbox, only the sandbox's host " +

@@ -35,6 +35,7 @@ import (
 func Type() *engine.Type {
 	return engine.Define(engine.Spec[restoreArgs, restoreState, restoreResults]{
 		Name: "etcd_snapshot_restore", Purpose: engine.RestoresData,
+		DeedOf: func(restoreArgs, map[string]bool) engine.Deed { return engine.Deed{} },
 		Doc: "Creates a data directory for a new cluster from a snapshot, after verifying its checksum. The directory is created " +
 			"under a temporary name with the run's ID, and renamed once it is complete and on disk. Nothing is overwritten. " +
 			"It has the user and group of the inventory's cluster, and the mode, ACL and SELinux label of the member's present data directory; without one, mode 0700. The file RESTORED.json in it describes the restore. " +

@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
@@ -64,7 +63,7 @@ func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Su
 				observed.Certificate, observed.Update = t.Origin.Certificate, t.Origin.Update(selection)
 			}
 			if t.Compare(on, s); len(t.Outdated) > 0 {
-				observed.Outdated, observed.FollowsAt = t.DescribeDifference(), strings.Join(t.ListWaysToFollow(s), " ")
+				observed.Outdated, observed.FollowsAt = t.DescribeDifference(), t.ListWaysToFollow(s)
 			}
 			all = append(all, observed)
 		}

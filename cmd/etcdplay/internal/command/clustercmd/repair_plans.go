@@ -93,7 +93,7 @@ func describeRefusals(all []operation.Refusal) (notes []check.Finding) {
 
 // addRepairPlans puts the results of the plans in the place of what the check could tell without them.
 func (t *checkTarget) addRepairPlans(ctx context.Context, ui *console.Console, r *check.Report) {
-	isUnread := func(h check.HostFacts) bool { return h.Why != "" }
+	isUnread := func(h *check.HostFacts) bool { return h.Why != "" }
 	if !t.isWhole(r.Cluster) || r.Level == check.Critical || slices.ContainsFunc(r.Hosts, isUnread) {
 		return
 	}

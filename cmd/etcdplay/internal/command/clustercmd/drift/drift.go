@@ -132,8 +132,11 @@ func (f Facts) newJob(playbook string, vars ...string) *Job {
 }
 
 // host returns the zero value for a host that was not checked.
-func (f Facts) host(name string) check.HostFacts {
-	return *cmp.Or(lists.Find(f.Report.Hosts, func(h check.HostFacts) bool { return h.Host == name }), &check.HostFacts{})
+func (f Facts) host(name string) *check.HostFacts {
+	if i := slices.IndexFunc(f.Report.Hosts, func(h *check.HostFacts) bool { return h.Name == name }); i >= 0 {
+		return f.Report.Hosts[i]
+	}
+	return &check.HostFacts{}
 }
 
 func (f Facts) spec(name string) engine.HostSpec {
@@ -142,7 +145,7 @@ func (f Facts) spec(name string) engine.HostSpec {
 
 // manager returns the tool that runs the cluster; its name is "" if there is none.
 func (f Facts) manager() etcdunit.Manager {
-	ofHosts := lists.Map(f.Report.Hosts, func(h check.HostFacts) string { return h.Manager })
+	ofHosts := lists.Map(f.Report.Hosts, func(h *check.HostFacts) string { return h.Manager })
 	return etcdunit.Manager{Name: cmp.Or(etcdunit.TraitsOf(f.Wanted.Unit).Manager, cmp.Or(ofHosts...))}
 }
 

@@ -19,7 +19,7 @@ func site(live, listed string) Facts {
 	f.Report.Cluster.Known = true
 	for host := range strings.SplitSeq("abcdefgh", "") {
 		f.Hosts = append(f.Hosts, engine.HostSpec{Name: host})
-		f.Report.Hosts = append(f.Report.Hosts, check.HostFacts{Host: host})
+		f.Report.Hosts = append(f.Report.Hosts, &check.HostFacts{Name: host})
 	}
 	for host := range strings.SplitSeq(live, "") {
 		f.Report.Cluster.Members = append(f.Report.Cluster.Members, world.Member{Name: host, Host: host, Version: "3.6.5", Health: world.Healthy})

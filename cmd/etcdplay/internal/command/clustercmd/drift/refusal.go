@@ -115,7 +115,7 @@ func isAboutUnfinishedRun(f check.Finding) bool {
 
 // hasNoCluster reports whether no member answers, and each host is shown to have no data.
 func (f Facts) hasNoCluster() bool {
-	mayHaveData := func(h check.HostFacts) bool { return h.Why != "" || !h.NoData }
+	mayHaveData := func(h *check.HostFacts) bool { return h.Why != "" || !h.NoData }
 	return !f.Report.Cluster.Known && len(f.Report.Hosts) > 0 && !slices.ContainsFunc(f.Report.Hosts, mayHaveData)
 }
 
