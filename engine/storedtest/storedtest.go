@@ -8,7 +8,9 @@ import (
 	"embed"
 	"encoding/json"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -53,6 +55,17 @@ func EachFile(t *testing.T, pattern string, test func(t *testing.T, content []by
 	if !hasSample {
 		t.Errorf("no release has stored a file %s", pattern)
 	}
+}
+
+// EachFileOnDisk is EachFile for a test that needs the path of a file.
+func EachFileOnDisk(t *testing.T, pattern string, test func(t *testing.T, file string)) {
+	EachFile(t, pattern, func(t *testing.T, content []byte) {
+		file := filepath.Join(t.TempDir(), "sample")
+		if err := os.WriteFile(file, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		test(t, file)
+	})
 }
 
 // Decode reads JSON into a T. It fails the test for a field that T does not have, whose value would be lost.

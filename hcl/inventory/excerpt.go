@@ -49,7 +49,7 @@ func (inv *Inventory) hasOthers(cluster string) bool {
 // DigestOf returns a digest of what the inventory says about a cluster. It does not depend on other
 // clusters and their members.
 func (inv *Inventory) DigestOf(cluster string) string {
-	if inv.DigestsAll || !inv.hasOthers(cluster) {
+	if !inv.hasOthers(cluster) {
 		return inv.Digest
 	}
 	main, found := syntax.Parse(inv.main.Name, inv.Excerpt(cluster))

@@ -34,16 +34,14 @@ const Localhost = "localhost"
 
 // Inventory is the checked contents of an inventory file.
 type Inventory struct {
-	File   string
-	Digest string // over all tokens, without comments and line breaks; see also DigestOf
-	// DigestsAll makes DigestOf return Digest, which plans of earlier versions have.
-	DigestsAll bool
-	Clusters   []engine.Cluster
-	Groups     []Group
-	Notices    []engine.Notice
-	Approval   engine.ApprovalRule
-	Hooks      []*syntax.Hook         // their tasks are checked by package hcl
-	Playbooks  map[string]OwnPlaybook // by the name of the shipped playbook
+	File      string
+	Digest    string // over all tokens, without comments and line breaks; see also DigestOf
+	Clusters  []engine.Cluster
+	Groups    []Group
+	Notices   []engine.Notice
+	Approval  engine.ApprovalRule
+	Hooks     []*syntax.Hook         // their tasks are checked by package hcl
+	Playbooks map[string]OwnPlaybook // by the name of the shipped playbook
 	// Read says in a few words what Complete has added that differs from the defaults;
 	// "" if nothing does.
 	Read string

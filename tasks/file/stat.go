@@ -88,8 +88,6 @@ func reportStat(_ statArgs, s statState) statResults {
 	if s.Exists {
 		r.Group = s.Group
 		r.Mode = fmt.Sprintf("%04o", chmodBits(s.Mode))
-	}
-	if s.Exists && !s.Modified.IsZero() { // a run that an older release began has not recorded it
 		r.Modified = s.Modified.UTC().Format(time.RFC3339)
 	}
 	return r

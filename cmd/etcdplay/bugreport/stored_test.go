@@ -1,7 +1,6 @@
 package bugreport
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -9,11 +8,8 @@ import (
 )
 
 func TestStoredBugReports(t *testing.T) {
-	storedtest.EachFile(t, "bug-report.tar.gz", func(t *testing.T, content []byte) {
-		file, state := filepath.Join(t.TempDir(), "report.tar.gz"), t.TempDir()
-		if err := os.WriteFile(file, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+	storedtest.EachFileOnDisk(t, "bug-report.tar.gz", func(t *testing.T, file string) {
+		state := t.TempDir()
 		if err := Extract(file, state); err != nil {
 			t.Fatal(err)
 		}

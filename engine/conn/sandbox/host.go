@@ -219,9 +219,6 @@ func (h *host) Units() conn.Units { return units{h} }
 type units struct{ h *host }
 
 func (u units) Start(ctx context.Context, unit string, wait bool) error {
-	if err := checkOldSandbox(u.h.dir, u.h.name); err != nil {
-		return err
-	}
 	return u.h.do(ctx, supervisor.Request{Op: supervisor.Start, Unit: unit, Wait: wait})
 }
 
@@ -230,9 +227,6 @@ func (u units) Stop(ctx context.Context, unit string) error {
 }
 
 func (u units) Restart(ctx context.Context, unit string, wait bool) error {
-	if err := checkOldSandbox(u.h.dir, u.h.name); err != nil {
-		return err
-	}
 	return u.h.do(ctx, supervisor.Request{Op: supervisor.Restart, Unit: unit, Wait: wait})
 }
 

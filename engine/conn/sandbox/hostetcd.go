@@ -2,16 +2,11 @@ package sandbox
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -33,25 +28,6 @@ func (s *Sandbox) installEtcd(root string, etcd etcdBinary) error {
 		return err
 	}
 	return copyFile(etcd.command[0], p, 0o755)
-}
-
-// checkOldSandbox returns an error if an earlier version of etcdplay has created the sandbox, and
-// another etcd was installed on the host since. The supervisor of that version would run it with
-// the data directory of this machine.
-func checkOldSandbox(dir, host string) error {
-	if _, err := os.Stat(filepath.Join(dir, supervisor.ProgramsDir)); !errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	s, err := Open(dir)
-	if err != nil {
-		return err
-	}
-	script, err := isScript(filepath.Join(dir, supervisor.HostsDir, host, s.layout().Program))
-	if err != nil || script {
-		return nil // without a program, the start itself fails
-	}
-	return fmt.Errorf("%w: an earlier version of etcdplay has created the sandbox in %s, which cannot run the etcd that was installed on %s; create a new one",
-		conn.ErrUnsupported, dir, host)
 }
 
 // isScript reports whether a file begins with #!.

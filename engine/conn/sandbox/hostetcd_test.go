@@ -2,7 +2,6 @@ package sandbox_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -10,35 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
-
-// TestOldSandbox has another etcd installed in a sandbox like those of earlier versions, which
-// had a script for etcd and would run any other program with the paths of this machine.
-func TestOldSandbox(t *testing.T) {
-	s, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Spares: 1, Debian: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := s.Down(context.Background(), false); err != nil {
-			t.Error(err)
-		}
-	})
-	h := host(t, s, "demo-etcd-1")
-	if err := os.RemoveAll(filepath.Join(s.Dir, "programs")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(s.Dir, "hosts/demo-etcd-1/usr/bin/etcd"), []byte("\x7fELF"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	for what, start := range map[string]func(context.Context, string, bool) error{"start": h.Units().Start, "restart": h.Units().Restart} {
-		if err := start(t.Context(), s.Unit(), false); !errors.Is(err, conn.ErrUnsupported) || !strings.Contains(err.Error(), "create a new one") {
-			t.Errorf("%s with another etcd: got %v", what, err)
-		}
-	}
-}
 
 // TestOldestVersion chooses what hosts begin with where the path of etcd has a place for the
 // version.

@@ -100,7 +100,7 @@ func (f *State) skipDueCleanups(l CleanupLine) (hasAny bool) {
 	return hasAny
 }
 
-// noteFailedAlways makes an always task due whose attempt has failed. Earlier releases have recorded no CleanupLine.
+// noteFailedAlways makes an always task due whose attempt has failed. A process that was killed has written no CleanupLine.
 func (f *State) noteFailedAlways(l IntentLine) {
 	if l.Place == engine.InAlways {
 		f.setCleanup(cleanup{address: l.Task, task: taskOfRound(l.Task), fate: CleanupFailed, isDue: true})

@@ -48,11 +48,7 @@ func (e *DamagedError) CloseRun(user string, now time.Time) (copied string, err 
 		if err != nil {
 			return nil, err
 		}
-		lines := []any{
-			IncarnationLine{T: "incarnation", N: f.ProcessCount + 1, Operation: "abort", PID: os.Getpid(), User: user, At: now},
-			OverrideLine{T: "override", Text: "closed without cleanup: " + e.Cause.Error(), By: user, At: now},
-			EndLine{T: "end", State: RunAborted, At: now},
-		}
+		lines := f.listClosingLines(e.Cause.Error(), user, now)
 		if len(kept) == 0 {
 			lines = append([]any{runLine{V: journal.Version, T: "run", ID: e.RunID, StartedAt: now, User: user}}, lines...)
 		}

@@ -35,7 +35,7 @@ type runLine struct {
 	PlanHash   string              `json:"plan_hash,omitempty"`
 	Approvals  []Approval          `json:"approvals,omitempty"` // of that plan
 	Key        []byte              `json:"key"`                 // for the hashes of sensitive inputs
-	// ConfirmsLosses is false in the runs of releases that knew no engine.Loss. Losses are those of the plan.
+	// ConfirmsLosses says that the run asks before each engine.Loss. Losses are those of the plan.
 	ConfirmsLosses bool          `json:"confirms_losses,omitempty"`
 	Losses         []engine.Loss `json:"losses,omitempty"`
 	// RemovesAsFailed has the IDs of the members that the plan may remove only because they did not serve.
@@ -69,7 +69,7 @@ type IncarnationLine struct {
 	PID       int       `json:"pid"`
 	User      string    `json:"user"`
 	At        time.Time `json:"at"`
-	// RecordsReadings says that the process writes a ReadingLine for each reading that it repeats. Earlier releases do not.
+	// RecordsReadings says that the process writes a ReadingLine for each reading that it repeats. See Record.IsOfEarlyBuild.
 	RecordsReadings bool `json:"records_readings,omitempty"`
 }
 
@@ -84,7 +84,7 @@ type PhaseLine struct {
 	Message string     `json:"message,omitempty"` // why
 	Tasks   []string   `json:"tasks,omitempty"`   // addresses without keys
 	At      time.Time  `json:"at"`
-	// Remembers has those of Tasks whose changes the next attempt remembers. Older releases remembered none.
+	// Remembers has those of Tasks whose changes the next attempt remembers.
 	Remembers []string `json:"remembers,omitempty"`
 	// Keeps has the tasks and rounds up to the last achievement of a phase that begins again. They stay done, apart from
 	// those in Repeats, and so do the choices that they have made. See next/achievements.go.
@@ -223,7 +223,7 @@ type StopLine struct {
 	Exit    int            `json:"exit,omitempty"` // the exit code of the process
 	At      time.Time      `json:"at"`
 
-	NeedsAbort bool `json:"needs_abort,omitempty"` // see engine.ErrNeedsAbort; earlier releases have not recorded it
+	NeedsAbort bool `json:"needs_abort,omitempty"` // see engine.ErrNeedsAbort
 }
 
 // EndLine closes the run for good.

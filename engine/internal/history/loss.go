@@ -1,20 +1,16 @@
 package history
 
 import (
-	"strings"
-
 	"github.com/etcdplay/etcdplay/engine"
 )
 
 // LossKey returns what a run journal has instead of a task's address, for the question about a loss.
 func LossKey(loss engine.Loss) string { return "loss: " + loss.Typed }
 
-// LaterWritesPrefix begins the confirmation for writes that a cluster has accepted while a run was interrupted. No earlier
-// answer covers these writes, so even the run of a release that knew no engine.Loss asks about them.
+// LaterWritesPrefix begins the confirmation for writes that a cluster has accepted while a run was interrupted.
 const LaterWritesPrefix = "lose the writes since "
 
 // MustConfirm reports whether the operator has yet to confirm a loss in this run.
 func (f *State) MustConfirm(loss engine.Loss) bool {
-	isAsked := f.Head.ConfirmsLosses || strings.HasPrefix(loss.Typed, LaterWritesPrefix)
-	return isAsked && loss.Typed != "" && !f.Answers[LossKey(loss)].Yes
+	return loss.Typed != "" && !f.Answers[LossKey(loss)].Yes
 }

@@ -33,9 +33,7 @@ func (f *State) Lines() []json.RawMessage { return slices.Clip(f.lines) }
 func (f *State) beginProcess(l IncarnationLine) {
 	f.leftOnlyVoterDown = f.hasStoppedOnlyVoter()
 	f.ProcessCount++
-	if !l.RecordsReadings {
-		f.unrecordedFrom = append(f.unrecordedFrom, len(f.lines))
-	}
+	f.hasEarlyProcess = f.hasEarlyProcess || !l.RecordsReadings
 	f.Stop, f.previousStop = nil, f.Stop
 	f.Processes = append(f.Processes, Process{Operation: l.Operation, User: l.User, PID: l.PID, At: l.At, Ended: l.At})
 }

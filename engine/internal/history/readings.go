@@ -86,10 +86,6 @@ func (f *State) FindFirstResult(task string) (first int) {
 // FindReading returns the results that a round of the reading t had at a line; false if they are not known.
 func (f *State) FindReading(t *engine.Task, address string, line int) (cty.Value, bool) {
 	for _, r := range slices.Backward(f.readings[address]) {
-		mayHaveRepeated := func(began int) bool { return r.line < began && began < line }
-		if slices.ContainsFunc(f.unrecordedFrom, mayHaveRepeated) {
-			break
-		}
 		if r.line < line {
 			results, err := DoneLine{Task: address, Status: outcome.OK, Results: r.results}.ResultsFor(t)
 			return results, err == nil

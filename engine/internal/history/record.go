@@ -49,7 +49,7 @@ type Record struct {
 	Budgets   []BudgetAt           // how the healthy voters and the quorum changed, in order
 	Answers   []Answer             // of the operator
 	Stages    []Stage              // of phases, in order
-	PlanHash  string               // of the plan that it carried out; "" if an older version began it
+	PlanHash  string               // of the plan that it carried out; "" if the run journal has none
 	Approvals []Approval           // of that plan
 	Outside   []OutsideTask        // of a rehearsal
 	LeftHooks []LeftHook           // also of a run that has ended: resume runs them
@@ -61,6 +61,9 @@ type Record struct {
 	// TakenOverBy is nil unless this machine has learned from the hosts that the run was taken over. Such a run can
 	// only be aborted.
 	TakenOverBy *Takeover
+	// IsOfEarlyBuild says that a process has not recorded its readings, as no build before 621338df does. It is then not
+	// known which values its changes have used, so the run can only be closed: see CloseWithoutCleanup.
+	IsOfEarlyBuild bool
 
 	pairs HookPairs
 }
@@ -107,6 +110,9 @@ type RecordedInput struct {
 	Source    string
 	Sensitive bool
 }
+
+// HasEnded reports whether the run has succeeded or was aborted.
+func (r *Record) HasEnded() bool { return r.State == RunOK || r.State == RunAborted }
 
 // HasTrueVariable reports whether the run has a variable of this name with the value true.
 func (r *Record) HasTrueVariable(name string) bool {
@@ -189,6 +195,7 @@ func (f *State) newRecord(dir string) (*Record, error) {
 		Started: h.StartedAt, Ended: f.Last, Exposed: f.Exposed, NoQuorum: f.Outage, Overrides: f.overrides, Contacts: sortedValues(f.Contacts),
 		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside, LeftHooks: f.Pairs.ListLeft(), pairs: f.Pairs,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.Processes, Budgets: f.Budgets, Answers: f.asked, Stages: f.stages,
+		IsOfEarlyBuild: f.hasEarlyProcess,
 	}
 	if f.End != nil && f.End.State == RunAborted {
 		r.Remains = f.DescribeChanges(nil)
@@ -304,8 +311,7 @@ type Invocation struct {
 	Cluster   string   `json:"cluster"`   // name, where the inventory has several
 	Vars      []string `json:"vars"`      // --var as given; the caller leaves out sensitive values
 	VarsFiles []string `json:"vars_files"`
-	// AbsolutePaths says that the playbook asks for its own folder, and gets an absolute path. Earlier
-	// releases gave it the path as it was typed.
+	// AbsolutePaths says that the playbook asks for its own folder, which it gets as an absolute path.
 	AbsolutePaths bool `json:"absolute_paths,omitempty"`
 	// Installations is what was read from the members' hosts to complete the inventory,
 	// by the name of the host.

@@ -157,11 +157,7 @@ func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) e
 // ConvertDone is convertResults for the decoded results of a line. Those that it lacks are unknown, and not null: a
 // playbook would take null for a key or a setting that does not exist.
 func ConvertDone(t *engine.Task, l DoneLine, v cty.Value) (cty.Value, error) {
-	lacksChanged := t.Type.IsCommand() && !v.Type().HasAttribute("changed") // as in earlier releases
 	v, err := convertResults(t, v)
-	if err == nil && lacksChanged {
-		v = evaluate.WithChanged(v, l.Changed)
-	}
 	if err != nil || len(l.Results.Sensitive) == 0 {
 		return v, err
 	}

@@ -64,7 +64,7 @@ type State struct {
 
 	cleanups          []cleanup            // in the order of their last fates
 	readings          map[string][]reading // by round, the oldest first
-	unrecordedFrom    []int                // the first lines of the processes that have not recorded their repeated readings
+	hasEarlyProcess   bool                 // see Record.IsOfEarlyBuild
 	subjects          map[string]subject   // of the last change that each round has sent
 	begunAt           map[string]int       // the line at which each change or loop was begun, since its phase began last
 	addedAt           map[string]int       // the index in Attempts of the change that has added each own member

@@ -103,8 +103,8 @@ func Decisions(s *Scrubber, decided engine.Decided) engine.Decided {
 	return masked
 }
 
-// RestoreState repairs a recorded state in which an ordinary secret is masked. Earlier releases did that even in
-// paths and in the names of fields. The state stays as it is unless exactly one ordinary secret is known.
+// RestoreState repairs a recorded state in which an ordinary secret is masked. State does that in the text of a
+// file, which Settle may have to compare. The state stays as it is unless exactly one ordinary secret is known.
 func RestoreState(s *Scrubber, state json.RawMessage) json.RawMessage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -27,7 +27,12 @@ func NoTerminal(hint string) error {
 
 // Confirm returns nil if the operator answers the question with yes. Otherwise it prints declined.
 func (ui *Console) Confirm(ctx context.Context, question, declined string) error {
-	_, yes, err := ui.askTask(ctx, runs.Question{Text: "\n" + question})
+	return ui.ConfirmTyped(ctx, question, "", declined)
+}
+
+// ConfirmTyped is Confirm for a question that only the text typed answers; "" stands for yes.
+func (ui *Console) ConfirmTyped(ctx context.Context, question, typed, declined string) error {
+	_, yes, err := ui.askTask(ctx, runs.Question{Text: "\n" + question, Typed: typed})
 	return ui.endUnlessAgreed(yes, err, declined)
 }
 

@@ -24,6 +24,8 @@ type Source struct {
 	site.Target
 	// Past is a recorded run, whose playbook and target are taken. Vars are added to its values.
 	Past *runs.Record
+	// TakesOnlyCluster takes nothing of Past but its inventory and cluster, since its playbook may not load any more.
+	TakesOnlyCluster bool
 	// Rehearsed is set for the plan that a rehearsal makes against the real hosts.
 	Rehearsed bool
 	// WithoutSecrets lets sensitive variables lack their values, for a binding that is not planned.
@@ -161,15 +163,14 @@ func (b *Binding) bindValues(src *Source) (*engine.Program, engine.Diagnostics) 
 	return b.playbook.Bind(b.Bound, b.values, b.Identity)
 }
 
-// makePathsAbsolute makes path.playbook absolute, except in a run or a saved plan that has it relative.
+// makePathsAbsolute has path.playbook begin at the folder where the run was started.
 func (b *Binding) makePathsAbsolute(src *Source) {
-	b.Invocation.AbsolutePaths = b.playbook.UsesPath() && (src.saved == nil || src.saved.Invocation.AbsolutePaths)
-	inv := b.Invocation
-	if src.Past != nil {
-		inv = src.Past.Invocation
+	if b.Invocation.AbsolutePaths = b.playbook.UsesPath(); !b.Invocation.AbsolutePaths {
+		return
 	}
-	if b.Invocation.AbsolutePaths = inv.AbsolutePaths; inv.AbsolutePaths {
-		b.values.Dir = inv.Dir
+	b.values.Dir = b.Invocation.Dir
+	if src.Past != nil {
+		b.values.Dir = src.Past.Invocation.Dir
 	}
 }
 
@@ -177,7 +178,6 @@ func (b *Binding) makePathsAbsolute(src *Source) {
 func (src *Source) takeRecorded(s *site.Site) error {
 	r := src.Past
 	inv := r.Invocation
-	s.UsePlaybooksOf(r)
 	if r.Mirrored && s.Sent == nil { // for purge: a worker has only the run's copies
 		s.Sent = r.Source
 	}
@@ -188,8 +188,12 @@ func (src *Source) takeRecorded(s *site.Site) error {
 				"If its files are now in another directory, create the old path as a symbolic link to that directory", inv.Dir, err), runs.ErrInput)
 		}
 	}
-	src.id, src.Playbook, src.skipsHooks = r.Identity, inv.Playbook, src.skipsHooks || inv.SkipHooks
-	src.Target = site.Target{Inventory: inv.Inventory, Cluster: r.Cluster, VarsFiles: inv.VarsFiles, Vars: src.Vars}
+	src.id, src.skipsHooks = r.Identity, src.skipsHooks || inv.SkipHooks
+	src.Target = site.Target{Inventory: inv.Inventory, Cluster: r.Cluster, Vars: src.Vars}
+	if !src.TakesOnlyCluster {
+		s.UsePlaybooksOf(r)
+		src.Playbook, src.VarsFiles = inv.Playbook, inv.VarsFiles
+	}
 	return nil
 }
 
@@ -230,7 +234,6 @@ func (b *Binding) readFiles(src *Source) (err error) {
 		return err
 	}
 	// They are compared now, since otherwise a playbook that does not fit the inventory would be blamed.
-	inv.DigestsAll = src.saved.Inventory == inv.Digest
 	return refuseDifferences(src.saved, planfile.CompareFiles(src.saved, &planfile.Plan{
 		Etcdplay: site.Version(), Invocation: runs.Invocation{Dir: b.Invocation.Dir, Inventory: path}, Inventory: b.hooks.DigestWith(inv.DigestOf(src.Cluster)),
 		Playbook: planfile.Playbook{Name: b.playbook.Header.Name, Version: b.playbook.Header.Version, Digest: b.playbook.Digest()},
@@ -253,7 +256,7 @@ func (b *Binding) choosePlaybook(src *Source) (err error) {
 	return err
 }
 
-// loadOwnPlaybook replaces the shipped playbook of this name with the site's file. A copy from an earlier release may lack a
+// loadOwnPlaybook replaces the shipped playbook of this name with the site's file. A copy may lack a
 // variable that check advises. Only the operator can then decide to do without the site's steps.
 func (b *Binding) loadOwnPlaybook(src *Source, name string) (err error) {
 	shipped := b.playbook

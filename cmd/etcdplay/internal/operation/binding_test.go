@@ -3,13 +3,11 @@ package operation
 import (
 	"testing"
 
-	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 )
 
-// TestPathsKeepTheirMeaning holds that path.playbook stays relative in runs and plans of earlier releases,
-// and that a playbook without it has nothing new in its plan.
+// TestPathsKeepTheirMeaning holds that path.playbook of a past run begins at the folder of that run.
 func TestPathsKeepTheirMeaning(t *testing.T) {
 	past := func(inv runs.Invocation) Source {
 		r := &runs.Record{}
@@ -23,10 +21,7 @@ func TestPathsKeepTheirMeaning(t *testing.T) {
 	}{
 		"new":          {"path.playbook", Source{}, "/now"},
 		"without path": {"1", Source{}, ""},
-		"old plan":     {"path.playbook", Source{saved: &planfile.Plan{}}, ""},
-		"new plan":     {"path.playbook", Source{saved: &planfile.Plan{Invocation: runs.Invocation{AbsolutePaths: true}}}, "/now"},
-		"old run":      {"path.playbook", past(runs.Invocation{Dir: "/then"}), ""},
-		"new run":      {"path.playbook", past(runs.Invocation{Dir: "/then", AbsolutePaths: true}), "/then"},
+		"past run":     {"path.playbook", past(runs.Invocation{Dir: "/then", AbsolutePaths: true}), "/then"},
 	} {
 		pb, ds := hcl.Load("a.hcl", hcl.Options{ReadFile: func(string) ([]byte, error) {
 			return []byte("playbook \"a\" {\n  language = 1\n}\noutput \"o\" {\n  value = " + test.value + "\n}\n"), nil

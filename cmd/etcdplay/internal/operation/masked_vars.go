@@ -14,11 +14,10 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
-// listRecordedVars returns the values of --var of a past run. Masking may have damaged a name or a value, as in
-// failed=demo-(sensitive)-2. An earlier release may have accepted a text that is refused now. The run's inputs are intact,
-// so such an assignment is made again from them.
+// listRecordedVars returns the values of --var of a past run. Masking may have damaged a name or a value, in which a secret
+// happens to occur. The run's inputs are intact, so such an assignment is made again from them.
 func listRecordedVars(r *runs.Record, pb *hcl.Playbook) []string {
-	vars := lists.Filter(r.Invocation.Vars, func(v string) bool { return !strings.Contains(v, secret.Masked) && !isRefusedText(pb, v) })
+	vars := lists.Filter(r.Invocation.Vars, func(v string) bool { return !strings.Contains(v, secret.Masked) })
 	if len(vars) == len(r.Invocation.Vars) {
 		return vars
 	}
@@ -35,20 +34,6 @@ func listRecordedVars(r *runs.Record, pb *hcl.Playbook) []string {
 		}
 	}
 	return vars
-}
-
-// isRefusedText reports whether the assignment of a variable with strings is wrong by itself.
-func isRefusedText(pb *hcl.Playbook, assignment string) bool {
-	v := pb.Variable(nameOfValue(assignment))
-	if v == nil || !holdsStrings(v.Type) {
-		return false
-	}
-	_, found := pb.Inputs(nil, hcl.Values{Vars: []string{assignment}})
-	return found.HasErrors()
-}
-
-func holdsStrings(ty cty.Type) bool {
-	return ty == cty.String || (ty.IsCollectionType() && holdsStrings(ty.ElementType()))
 }
 
 var templateEscapes = strings.NewReplacer("${", "$${", "%{", "%%{")

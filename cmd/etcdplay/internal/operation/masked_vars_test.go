@@ -35,7 +35,7 @@ task "exec" "use" { argv = var.keys }
 		{Name: "set", Source: "--var", Value: cty.MapVal(map[string]cty.Value{"a": cty.StringVal("${etcd}")})},
 		{Name: "word", Source: "--var", Value: cty.NullVal(cty.String), Sensitive: true},
 	}}
-	r.Invocation.Vars = []string{"count=1+1", "(sensitive)=/bin/(sensitive)", "keys=e\u0301", "new=(sensitive)-2", `set={a="$${(sensitive)}"}`}
+	r.Invocation.Vars = []string{"count=1+1", "(sensitive)=/bin/(sensitive)", "keys=(sensitive)", "new=(sensitive)-2", `set={a="$${(sensitive)}"}`}
 	want := []string{"count=1+1", "etcd=/bin/etcd", `keys=["é"]`, `new=[host["etcd-2"]]`, `set={"a":"$${etcd}"}`}
 	if got := (&Source{Past: r}).listVars(pb); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -119,6 +119,9 @@ func (op *Operation) openPast(s site.Site) (err error) {
 	if err := r.RefuseCopy(); err != nil && op.Job == nil {
 		return err
 	}
+	if err := refuseEarlyRun(r); err != nil {
+		return err
+	}
 	src := Source{Past: r, Target: op.Target, timeouts: op.Timeouts, asBegun: op.Abort, skipsHooks: op.SkipHooks, job: op.Job}
 	src.usesCopies = op.Abort && !op.AcceptChanges && !hasAcceptedChanges(r)
 	if op.Binding, err = Bind(s, src); err != nil {

@@ -28,6 +28,9 @@ func (b *Binding) loadPlaybook(src *Source) (*hcl.Playbook, error) {
 		}
 	}
 	pb, _, err := b.site.LoadPlaybook(src.Playbook)
+	if err != nil && src.Past != nil {
+		return nil, b.explainUnloadable(src.Past, err)
+	}
 	return pb, err
 }
 

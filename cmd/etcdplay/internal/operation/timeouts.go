@@ -21,7 +21,7 @@ func (src *Source) listVars(pb *hcl.Playbook) []string {
 			given = setValue(given, name, value)
 		}
 	}
-	if src.Past == nil {
+	if src.Past == nil || src.TakesOnlyCluster {
 		return given
 	}
 	kept := lists.Filter(listRecordedVars(src.Past, pb), func(recorded string) bool {

@@ -98,7 +98,7 @@ func (a compareArgs) spellSource() string {
 // makeJob returns the beginning of the names of the files for these arguments; see locateFile.
 func (a compareArgs) makeJob(l engine.Look) string {
 	parts := []string{l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite)}
-	if a.Exact { // a run of an earlier release has to find its files
+	if a.Exact {
 		parts = append(parts, "exact")
 	}
 	return makeID(parts...)

@@ -12,11 +12,9 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
-// source is the state with which the cluster is compared. Plans of earlier releases have stored it without
-// Text and From.
+// source is the state with which the cluster is compared.
 type source struct {
 	Name     string // of a backup or a moment, or the path of a file; "" for the cluster's history
-	Title    string // the same for a sentence; only in those plans
 	Text     string // the source with its revision, for a sentence
 	From     string // the argument from that names it
 	Sum      string // of a snapshot that is not a backup
@@ -31,12 +29,7 @@ type source struct {
 	Untouched int64
 }
 
-func (s source) String() string {
-	if s.Text == "" {
-		return fmt.Sprintf("revision %d of %s", s.Revision, s.Title)
-	}
-	return s.Text
-}
+func (s source) String() string { return s.Text }
 
 func describeSource(from *keysource.Source) source {
 	s := source{Text: from.Title, From: from.Name.String(), Revision: from.Revision, Notes: from.Notes, Mismatch: from.Mismatch}

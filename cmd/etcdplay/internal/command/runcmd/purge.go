@@ -109,7 +109,7 @@ func purgeRun(ui *console.Console, id string, target site.Target, flags purgeFla
 		return err
 	}
 	switch {
-	case r.State == runs.RunOK, r.State == runs.RunAborted:
+	case r.HasEnded():
 	case r.TakenOverBy != nil:
 		return exit.Refusef("run %s was taken over, and is still open. Close it first with %s, which undoes nothing.", r.Identity.ID, advice.Inline("abort", r.Identity.ID))
 	default:
@@ -119,7 +119,7 @@ func purgeRun(ui *console.Console, id string, target site.Target, flags purgeFla
 	if err != nil {
 		return err
 	}
-	op, err := operation.Bind(ui.Site, operation.Source{Past: r, WithoutSecrets: true})
+	op, err := operation.Bind(ui.Site, sourceOfPast(r))
 	if err != nil {
 		return err
 	}
@@ -162,6 +162,13 @@ func purgeForeign(ui *console.Console, state, id string, target site.Target, fla
 func sourceOfPurge(target site.Target, id string) operation.Source {
 	target.Vars = []string{"old=localhost:/" + id}
 	return operation.Source{Playbook: "purge", Target: target, WithoutSecrets: true}
+}
+
+// sourceOfPast is sourceOfPurge for the cluster of a run, which it reaches as that run did.
+func sourceOfPast(r *runs.Record) operation.Source {
+	src := sourceOfPurge(site.Target{}, r.Identity.ID)
+	src.Past, src.TakesOnlyCluster = r, true
+	return src
 }
 
 // purgeFromHosts removes what one run has left. cluster is what retention.Look needs.

@@ -132,7 +132,7 @@ func bindHealthy(ctx context.Context, ui *console.Console, cluster []*retention.
 		if err != nil {
 			return nil, err
 		}
-		src = operation.Source{Past: past, WithoutSecrets: true}
+		src = sourceOfPast(past)
 	}
 	op, err := operation.Bind(ui.Site, src)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -87,7 +88,11 @@ func continueRun(ui *console.Console, cmd *cobra.Command, req *operation.Request
 		if err != nil {
 			return err
 		}
-		return ui.Play(*req)
+		err = ui.Play(*req)
+		if stranded, isStranded := errors.AsType[*operation.StrandedError](err); isStranded && req.Abort {
+			return closeStranded(cmd.Context(), ui, stranded, *req)
+		}
+		return err
 	}
 }
 
@@ -110,8 +115,40 @@ func closeDamaged(ctx context.Context, ui *console.Console, damaged *runs.Damage
 	if err != nil {
 		return err
 	}
-	ui.Notice("summary", "", fmt.Sprintf("Run %s is closed. The damaged run journal is kept as %s. To see the state of the cluster, run %s. "+
-		"If the hosts have no note of the run's end, other machines report it as unfinished until a run from this machine makes a change, or a run has --take-over %[1]s.",
-		damaged.RunID, copied, advice.Inline("check")))
+	ui.Notice("summary", "", fmt.Sprintf("Run %s is closed. The damaged run journal is kept as %s. To see the state of the cluster, run %s. %s",
+		damaged.RunID, copied, advice.Inline("check"), describeOpenNote(damaged.RunID)))
 	return nil
+}
+
+// closeStranded is the abort of a run whose cleanup this build cannot run.
+func closeStranded(ctx context.Context, ui *console.Console, stranded *operation.StrandedError, req operation.Request) error {
+	id := req.Past.Identity.ID
+	isConfirmed := slices.Contains(req.Confirm, operation.CloseText)
+	if !isConfirmed && (req.Dry || !ui.CanAsk()) {
+		return stranded
+	}
+	ui.Findings(engine.Diagnostics{{
+		Severity: engine.Warning, Summary: "No cleanup is possible",
+		Detail: fmt.Sprintf("This build of etcdplay cannot clean up after run %s, because %s. The build that started the run may be able to. "+
+			"This abort runs no rescue, no rollback and no hook, and only closes the run. The run's changes stay in place.", id, stranded.Why),
+	}}, nil)
+	if req.Dry {
+		return nil
+	}
+	if !isConfirmed {
+		if err := ui.ConfirmTyped(ctx, "Close the run?", operation.CloseText, "Nothing was done."); err != nil {
+			return err
+		}
+	}
+	if err := req.Past.CloseWithoutCleanup(stranded.Why, ui.Site.User(), time.Now()); err != nil {
+		return err
+	}
+	ui.Notice("summary", "", fmt.Sprintf("Run %s is closed. To fix the faults that it has left, run %s. Afterwards, %s removes its old data. %s",
+		id, advice.Inline("repair"), advice.Inline("purge", id), describeOpenNote(id)))
+	return nil
+}
+
+// describeOpenNote is for a run that was closed without contacting any host.
+func describeOpenNote(id string) string {
+	return "If the hosts have no note of the run's end, other machines report it as unfinished until a run from this machine makes a change, or a run has --take-over " + id + "."
 }
