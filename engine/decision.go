@@ -12,7 +12,7 @@ import (
 // run. A plan has its decisions, and the run journal has those of the run, so they outlast a kill. The plan of a resume
 // begins with those of the run journal.
 //
-// A decision may be missing: the run has no plan, an earlier release began it, or the plan did not come to the task. The
+// A decision may be missing: the run has no plan, 621338df began it, or the plan did not come to the task. The
 // task must then check again, or take the cautious side.
 //
 // T is stored as JSON, and must hold no secret. Declare a constant, with the prefix of your task types:

@@ -30,7 +30,7 @@ func TestSpecs(t *testing.T) {
 func TestNoCodeNamesTypes(t *testing.T) {
 	// These files compare the name of a type with something else, or have the reason in a comment.
 	allowed := map[string]string{
-		"engine/planfile/commands.go":                           "exec",                                                                   // the format of an earlier release
+		"engine/planfile/commands.go":                           "exec",                                                                   // a stored format
 		"cmd/etcdplay/internal/command/sandboxcmd/fault/run.go": "systemd_unit etcd_member_remove etcd_member_promote certificate_switch", // reads the output of shipped playbooks
 		"cmd/etcdplay/internal/command/sandboxcmd/fault/tls.go": "systemd_unit certificate_handshakes",                                    // the same
 		"hcl/inventory/read.go":                                 "playbook",                                                               // the type of an HCL block, as in the next four

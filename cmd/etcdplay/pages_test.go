@@ -38,7 +38,7 @@ func gitLines(t *testing.T, args ...string) []string {
 // TestLinks holds that each link leads to a file and a heading, that so does each page which code
 // names, and that the index has all pages.
 func TestLinks(t *testing.T) {
-	link, inIndex := regexp.MustCompile(`\]\(([^):\s]+)\)`), map[string]bool{"docs/README.md": true, "docs/testing.md": true}
+	link, inIndex := regexp.MustCompile(`\]\(([^):\s]+)\)`), map[string]bool{"docs/README.md": true}
 	for _, page := range gitLines(t, "ls-files", "*.md") {
 		for _, m := range link.FindAllStringSubmatch(readPage(t, page), -1) {
 			file, anchor, _ := strings.Cut(m[1], "#")

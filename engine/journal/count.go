@@ -22,7 +22,7 @@ func noteCount(dir string, records uint64) {
 	_ = f.Close()
 }
 
-// readCount returns zero for the journal of an earlier release. It has to be called before the journal is read.
+// readCount returns zero for a journal without a count. It has to be called before the journal is read.
 func readCount(dir string) int {
 	info, err := os.Lstat(filepath.Join(dir, countName))
 	if err != nil || !info.Mode().IsRegular() {

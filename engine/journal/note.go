@@ -58,7 +58,7 @@ func giveUpSpace(dir string) {
 }
 
 // GiveUpSpace frees the space that a run in dir still keeps, if the run is over: it has ended, or
-// its process died before the first record. Older versions left it there. A run that can be
+// its process died before the first record. A run that can be
 // resumed or aborted keeps it, since that has to be possible on a full disk.
 func GiveUpSpace(dir string) {
 	info, err := os.Lstat(filepath.Join(dir, reserveName))

@@ -67,7 +67,7 @@ func TestEndFreesSpace(t *testing.T) {
 	}
 }
 
-// TestGiveUpSpace: a run that is over gives back the space that an older version left it, and one
+// TestGiveUpSpace: a run that is over gives back the space that it still keeps, and one
 // that can be resumed keeps it.
 func TestGiveUpSpace(t *testing.T) {
 	for _, tc := range []struct {

@@ -7,8 +7,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
-// markCommands marks the commands in a plan of an earlier version, which took them for harmless. That
-// version had no types of sites, and one opaque type, so its name is a part of the old format.
+// markCommands marks the commands in a stored plan that lacks Step.Own. Such a plan has no types of sites, and one
+// opaque type, so the name of that type is a part of the format.
 func (p *Plan) markCommands() {
 	for i := range p.Steps {
 		s := &p.Steps[i]
@@ -21,7 +21,7 @@ func (p *Plan) markCommands() {
 	}
 }
 
-// markPauses adds the budget during a defragmentation to a plan of an earlier version, which did not store it.
+// markPauses adds the budget during a defragmentation to a stored plan that lacks it.
 func (p *Plan) markPauses() {
 	for i := range p.Steps {
 		s := &p.Steps[i]

@@ -136,8 +136,8 @@ func decoded(v *Value) cty.Value {
 	return cty.NullVal(cty.DynamicPseudoType)
 }
 
-// comparable returns the value with its sensitive parts if they are known, else decoded. A plan of an earlier
-// version has values that now count as secrets.
+// comparable returns the value with its sensitive parts if they are known, else decoded. A stored plan may
+// have plain values that count as secrets.
 func (v *Value) comparable(decoded cty.Value) cty.Value {
 	if v == nil || v.whole == nil {
 		return decoded

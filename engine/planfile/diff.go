@@ -20,7 +20,7 @@ func (d *Diff) shorten(run string) {
 	}
 }
 
-// shortenDiffs shortens the diffs of all steps. Earlier versions saved whole files.
+// shortenDiffs shortens the diffs of all steps. A stored plan may have whole files.
 func (p *Plan) shortenDiffs() {
 	for i := range p.Steps {
 		for j := range p.Steps[i].Diffs {

@@ -35,7 +35,7 @@ func TestLinesThatStay(t *testing.T) {
 	}
 }
 
-// Earlier versions saved whole files, and values that now count as secrets.
+// A stored plan may have whole files, and plain values that count as secrets.
 func TestPlanWithWholeFiles(t *testing.T) {
 	f, _ := saved(t, editing(hostFile, "http://plain/"))
 	f.Plan.Steps[1].Diffs[0] = Diff{Path: "/etc/x", Action: "update", Exists: true, Before: hostFile, After: hostFile + "ETCD_NAME=a\n"}

@@ -18,7 +18,7 @@ import (
 // byteOrderMark begins a file that some editors have saved as UTF-8.
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
-// OfRun returns the plan that a run has kept; nil if an older version of etcdplay began it.
+// OfRun returns the plan that a run has kept; nil if it has none.
 func OfRun(r *runs.Record) (*File, error) {
 	text, err := r.PlanFile()
 	if errors.Is(err, fs.ErrNotExist) {

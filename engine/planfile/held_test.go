@@ -65,7 +65,7 @@ func TestResultsThatChangeByThemselves(t *testing.T) {
 	}{
 		"a unit that needs no change has restarted": {false, results{"invocation_id": first}, results{"invocation_id": second}, 0},
 		"a unit may stop by itself now":             {true, results{"changed": cty.True}, results{"changed": cty.UnknownVal(cty.Bool)}, 0},
-		"an earlier version had no result changed":  {true, results{"exit_code": cty.Zero}, results{"exit_code": cty.Zero, "changed": cty.True}, 0},
+		"the saved plan lacks a result":             {true, results{"exit_code": cty.Zero}, results{"exit_code": cty.Zero, "changed": cty.True}, 0},
 		"the host already has other content":        {false, results{"sha256": first}, results{"sha256": second}, 1},
 		"a change has another result":               {true, results{"sha256": first}, results{"sha256": second}, 1},
 	} {

@@ -45,8 +45,8 @@ func (o *Outline) restore() (*runs.Outline, error) {
 	return restored, nil
 }
 
-// compareOutlines notes each change that a step may make now, and could not make then. Plans of earlier releases
-// have no outlines.
+// compareOutlines notes each change that a step may make now, and could not make then.
+// A stored plan may have no outlines.
 func (ds *differences) compareOutlines(then, now *Outline) {
 	if then == nil || now == nil {
 		return

@@ -59,7 +59,7 @@ func TestRunKeepsToApprovedPlan(t *testing.T) {
 }
 
 // TestRunKeepsToOutline: in a loop whose rounds the plan does not know, an approved run makes only the outlined
-// changes. A plan of an earlier release has no outline, and leaves the loop open.
+// changes. A plan without an outline leaves the loop open.
 func TestRunKeepsToOutline(t *testing.T) {
 	for name, c := range map[string]struct {
 		task, key, host string // of the change that the run comes to

@@ -17,7 +17,7 @@ type Note = lease.Note
 type Takeover = history.Takeover
 
 // ReadNotes returns the notes that runs have left on the hosts of the members of p, newest first. It takes one round
-// trip, and changes no host. A missing note proves nothing: its hosts may be down, or an older release has made the run.
+// trip, and changes no host. A missing note proves nothing: its hosts may be down, or the run has written none.
 // It uses env.Lease, and marks the runs of env.StateDir that were taken over: see Record.TakenOverBy.
 func ReadNotes(ctx context.Context, p *engine.Program, env Env) []Note {
 	notes := lease.ReadNotes(ctx, env.Lease, p, env.Identity)

@@ -38,15 +38,15 @@ func TestReturnedData(t *testing.T) {
 		revision          int64 // of the source that is chosen
 		isLoss, hasWrites bool
 	}{
-		"only a higher revision":                       {emptied(40, 120).returnData(120), 100, true, false},
-		"no writes":                                    {newPast().backUp("a", 30, 1, newLoss()).returnData(100), 150, false, false},
-		"a rollback without writes":                    {newPast().backUp("a", 30, 60, newLoss()).returnData(100, 60), 150, false, false},
-		"an earlier release has stored a backup since": {newPast().backUp("a", 30, 1, newLoss()).backUp("a", 50, 120, newLoss()).returnData(100, 120), 150, false, false},
-		"the recording goes on":                        {emptied(110, 160).returnData(100), 160, false, false},
-		"more writes than before":                      {emptied(40, 900).returnData(100), 150, false, true},
-		"the return begins a chain":                    {emptied(40, 900).record("a", segment.LostWrites, 50, 110, 100, 160).returnData(100), 160, false, true},
-		"the recorder sees the return late":            {emptied(40, 900).returnData(100).record("a", segment.LostWrites, 110, 120, 155, 160), 160, false, true},
-		"emptied again":                                {emptied(40, 900).returnData(100).record("a", segment.LostWrites, 110, 120, 1, 5), 150, true, true},
+		"only a higher revision":            {emptied(40, 120).returnData(120), 100, true, false},
+		"no writes":                         {newPast().backUp("a", 30, 1, newLoss()).returnData(100), 150, false, false},
+		"a rollback without writes":         {newPast().backUp("a", 30, 60, newLoss()).returnData(100, 60), 150, false, false},
+		"a backup was stored since":         {newPast().backUp("a", 30, 1, newLoss()).backUp("a", 50, 120, newLoss()).returnData(100, 120), 150, false, false},
+		"the recording goes on":             {emptied(110, 160).returnData(100), 160, false, false},
+		"more writes than before":           {emptied(40, 900).returnData(100), 150, false, true},
+		"the return begins a chain":         {emptied(40, 900).record("a", segment.LostWrites, 50, 110, 100, 160).returnData(100), 160, false, true},
+		"the recorder sees the return late": {emptied(40, 900).returnData(100).record("a", segment.LostWrites, 110, 120, 155, 160), 160, false, true},
+		"emptied again":                     {emptied(40, 900).returnData(100).record("a", segment.LostWrites, 110, 120, 1, 5), 150, true, true},
 		"emptied again while the recorder was stopped": {
 			newPast().backUp("a", 30, 1, newLoss()).returnData(100).record("a", segment.LostWrites, 110, 120, 300, 400), 150, true, false,
 		},

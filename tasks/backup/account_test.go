@@ -45,17 +45,17 @@ func TestAccount(t *testing.T) {
 		breaks   int
 		isLoss   bool
 	}{
-		"a gap":                           {newPast().record("a", segment.Compacted, 30, 40, 150, 200), 200, 0, false},
-		"emptied":                         {newPast().record("a", segment.LostWrites, 30, 40, 1, 200), 100, 1, true},
-		"emptied twice":                   {newPast().record("a", segment.LostWrites, 30, 40, 1, 200).record("a", segment.LostWrites, 50, 60, 1, 300), 100, 2, true},
-		"two recorders":                   {newPast().record("a", segment.LostWrites, 30, 40, 1, 200).record("a", segment.LostWrites, 31, 40, 2, 200), 100, 1, true},
-		"a timer before the loss":         {newPast().backUp("a", 25, 130).record("a", segment.LostWrites, 30, 40, 1, 200), 130, 1, true},
-		"a timer after the loss":          {newPast().backUp("a", 25, 3, byTimer).record("a", segment.LostWrites, 30, 40, 4, 200), 100, 1, true},
-		"accepted":                        {newPast().record("a", segment.LostWrites, 30, 40, 1, 50).backUp("a", 35, 9, accepted), 50, 1, false},
-		"emptied after an acceptance":     {newPast().backUp("a", 25, 3, accepted).record("a", segment.LostWrites, 30, 40, 1, 200), 3, 2, true},
-		"seen by an earlier release":      {newPast().record("a", segment.OtherHistory, 30, 40, 1, 50), 50, 1, false},
-		"backed up by an earlier release": {newPast().backUp("a", 30, 2), 2, 0, false},
-		"restored and undone":             {newPast().record("b", segment.OtherCluster, 30, 40, 5, 900).record("a", segment.OtherCluster, 50, 60, 100, 110), 110, 0, false},
+		"a gap":                       {newPast().record("a", segment.Compacted, 30, 40, 150, 200), 200, 0, false},
+		"emptied":                     {newPast().record("a", segment.LostWrites, 30, 40, 1, 200), 100, 1, true},
+		"emptied twice":               {newPast().record("a", segment.LostWrites, 30, 40, 1, 200).record("a", segment.LostWrites, 50, 60, 1, 300), 100, 2, true},
+		"two recorders":               {newPast().record("a", segment.LostWrites, 30, 40, 1, 200).record("a", segment.LostWrites, 31, 40, 2, 200), 100, 1, true},
+		"a timer before the loss":     {newPast().backUp("a", 25, 130).record("a", segment.LostWrites, 30, 40, 1, 200), 130, 1, true},
+		"a timer after the loss":      {newPast().backUp("a", 25, 3, byTimer).record("a", segment.LostWrites, 30, 40, 4, 200), 100, 1, true},
+		"accepted":                    {newPast().record("a", segment.LostWrites, 30, 40, 1, 50).backUp("a", 35, 9, accepted), 50, 1, false},
+		"emptied after an acceptance": {newPast().backUp("a", 25, 3, accepted).record("a", segment.LostWrites, 30, 40, 1, 200), 3, 2, true},
+		"seen on one member":          {newPast().record("a", segment.OtherHistory, 30, 40, 1, 50), 50, 1, false},
+		"backed up without a break":   {newPast().backUp("a", 30, 2), 2, 0, false},
+		"restored and undone":         {newPast().record("b", segment.OtherCluster, 30, 40, 5, 900).record("a", segment.OtherCluster, 50, 60, 100, 110), 110, 0, false},
 	} {
 		all := c.past.list()
 		if got := all.Choose("a"); got.Revision != c.revision || len(all.Breaks) != c.breaks || (all.FindLoss("a") != nil) != c.isLoss {

@@ -19,7 +19,7 @@ import (
 
 // Files of hosts are a tar archive in a skippable frame of zstd, before the snapshot and inside the
 // encryption. So a backup stays one object with one checksum, and whatever wants only the snapshot, such
-// as an earlier release or the program zstd, passes over them. A frame begins with this number and with
+// as the program zstd, passes over them. A frame begins with this number and with
 // the size of the rest, four bytes each (RFC 8878, 3.1.2).
 const (
 	skippableFrame  = 0x184D2A50

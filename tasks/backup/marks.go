@@ -35,7 +35,7 @@ func (m mark) file(cluster string) string {
 
 func (m mark) isOf(c segment.Chain) bool { return m.clusterID == c.ClusterID && m.chain == c.ID }
 
-// listMarks returns the marks of a cluster. Recorders of earlier releases wrote none.
+// listMarks returns the marks of a cluster. A recording may have none.
 func listMarks(ctx context.Context, r store.Reader, cluster string) (marks []mark, err error) {
 	files, err := r.List(ctx, cluster+"/recording_")
 	for _, f := range files {

@@ -25,13 +25,13 @@ type Record struct {
 	Revision  int64     `json:"revision"`
 	TotalKeys int64     `json:"total_keys"`
 	Version   string    `json:"version"` // the oldest etcd that accepts the snapshot; "" before etcd 3.6
-	// Server is the version of the member's etcd, such as 3.5.21; "" in the records of the first releases.
+	// Server is the version of the member's etcd, such as 3.5.21; "" if the record has none.
 	Server string `json:"server,omitempty"`
 
 	Kubernetes bool `json:"kubernetes"`
-	// HasAlarm says that a cluster with this data refuses writes. The first releases did not record it.
+	// HasAlarm says that a cluster with this data refuses writes. A record may omit an alarm.
 	HasAlarm bool `json:"has_alarm,omitempty"`
-	// V2Keys is how many keys of the v2 API the cluster had, which no snapshot contains. The first releases did not record it.
+	// V2Keys is how many keys of the v2 API the cluster had, which no snapshot contains; zero if they were not counted.
 	V2Keys int `json:"v2_keys,omitempty"`
 	// MissingRevisions is how many revisions above the compaction the snapshot lacks, because its member has lost pages.
 	MissingRevisions int64 `json:"missing_revisions,omitempty"`
@@ -50,10 +50,10 @@ type Record struct {
 
 	Trial   *Trial  `json:"trial"`   // nil if it was not tried
 	Seconds float64 `json:"seconds"` // from the beginning of the run until the record was written
-	// Stored is when the record was written, by the clock of Taken; zero in those of the first releases.
+	// Stored is when the record was written, by the clock of Taken; zero if the record does not say.
 	Stored time.Time `json:"stored,omitzero"`
 	// Checksum covers the fields that describe the snapshot, which could otherwise be checked only with the private key.
-	// The first releases did not record it.
+	// It is "" if the record has none.
 	Checksum string `json:"checksum,omitempty"`
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // segmentFolder has the segments of a continuous backup. It is inside the cluster's folder, where the service of a timer
-// may write, and where earlier releases see nothing of it.
+// may write.
 const segmentFolder = "segments"
 
 // locateSegments returns the cluster's folder in a place as a place of its own, which has segmentFolder.

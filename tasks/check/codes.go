@@ -85,7 +85,7 @@ var codes = []Code{
 	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or is from before a downgrade, or there is none.", ""},
 	{"data-returned", "The cluster ran on old or empty data for a time, and has its earlier data again. " +
 		"This is a warning if clients wrote in between, until you accept the loss of those writes.", ""},
-	{"history-changed", "The recorder of an earlier release has seen that the cluster did not continue its recorded history, so writes may be lost.", ""},
+	{"history-changed", "A continuous backup records that one member did not continue the recorded history, so writes may be lost.", ""},
 	{"recording-stopped", "A continuous backup has stored nothing for three minutes: its recorder has stopped or lags, or cannot reach the destination.", ""},
 	{"recording-unusable", "The newest segments of a continuous backup cannot be restored, because they have no backup to begin with.", ""},
 	{"backups-unread", "A backup destination could not be read, so its backups could not be checked.", ""},

@@ -598,7 +598,7 @@ func TestJudge(t *testing.T) {
 			change: func(f *fixture) { f.addRange(backup.Range{From: now.Add(-time.Hour), Until: now}) },
 			want:   "warning recording-unusable cluster", cause: "no backup is among them", command: "etcdplay run backup",
 		},
-		"an earlier release has recorded a break": {
+		"a break that one member has shown": {
 			change: func(f *fixture) {
 				f.Cluster.Members[0].Revision = 5
 				f.addBreak(sources.Break{IsUnconfirmed: true})

@@ -103,8 +103,8 @@ func (h runnersHost) Journal(ctx context.Context, q conn.JournalQuery) ([]conn.J
 	return RunnerOf(q.Unit).Log(ctx, h.Host, q)
 }
 
-// PutBack replaces a file of a unit by its kept original. Where there is no original with this text, as in a run of an
-// earlier release, it writes the text. So it does for a static pod, whose manifest changes only with its next start.
+// PutBack replaces a file of a unit by its kept original. Where there is no original with this text,
+// it writes the text. So it does for a static pod, whose manifest changes only with its next start.
 func PutBack(ctx context.Context, h conn.Host, unit, original, file, text string, attr conn.Attr) error {
 	runner := RunnerOf(unit)
 	if _, isPod := runner.(podRunner); !isPod && original != "" {

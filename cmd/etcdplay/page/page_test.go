@@ -170,7 +170,7 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// Without a saved plan, as older versions wrote runs, the page has what is in the journal.
+// Without a saved plan, the page has what is in the journal.
 func TestRunWithoutPlan(t *testing.T) {
 	c := genuine(t)
 	c.Plan, c.Run.PlanHash = nil, ""

@@ -56,7 +56,7 @@ func Members(payloads []json.RawMessage) []Member {
 					Serves  *bool  `json:"serves"`
 					Version string `json:"version"`
 				} `json:"members"`
-				// Older versions have only these.
+				// A stored result may have only these.
 				Unhealthy []string `json:"unhealthy"`
 				Versions  []string `json:"versions"`
 			}

@@ -40,7 +40,7 @@ func (o *otherChanges) add(e *runs.Entry) {
 	}
 	name, _, _ := strings.Cut(e.Name, "[")
 	words := cleanLine(cmp.Or(e.Also, fmt.Sprintf("do %s (%s)", name, e.Type)))
-	isPreparation := e.IsPreparation || e.Also == "" // a plan of an earlier release does not tell them apart
+	isPreparation := e.IsPreparation || e.Also == "" // a stored plan may have neither
 	at := slices.IndexFunc(o.all, func(c otherChange) bool { return c.words == words && c.isPreparation == isPreparation })
 	if at < 0 {
 		at, o.all = len(o.all), append(o.all, otherChange{words: words, isPreparation: isPreparation})

@@ -342,7 +342,7 @@ func (f *Follower) takeStop(l history.StopLine) []Event {
 	return append(evs, f.summary(l.At, l.Status, failure))
 }
 
-// exitCode returns the exit code of the process. Older releases have not recorded it.
+// exitCode returns the exit code of the process. If the line has none, it follows from the status.
 func exitCode(l history.StopLine) int {
 	byStatus := map[outcome.Status]int{outcome.Refused: outcome.ExitRefused, outcome.UnknownEnd: outcome.ExitUnknown, outcome.Interrupted: outcome.ExitInterrupted, outcome.Failed: outcome.ExitFailed}
 	return cmp.Or(l.Exit, byStatus[l.Status])

@@ -122,7 +122,7 @@ func (l IntentLine) budgetDuring() *world.Budget {
 	return &b
 }
 
-// addExposure adds what one process has measured. Earlier releases could record a negative time.
+// addExposure adds what one process has measured. A stored time may be negative.
 func (f *State) addExposure(exposed, outage time.Duration) {
 	f.Exposed, f.Outage = f.Exposed+max(exposed, 0), f.Outage+outage
 }

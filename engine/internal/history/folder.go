@@ -55,7 +55,7 @@ func (r *Record) Source(name string) ([]byte, error) {
 const PlanName = "plan.json"
 
 // PlanFile returns the saved form of the plan that the run carries out. The error wraps
-// fs.ErrNotExist for a run that an older version began.
+// fs.ErrNotExist if the run has none.
 func (r *Record) PlanFile() ([]byte, error) { return os.ReadFile(filepath.Join(r.Dir, PlanName)) }
 
 // WriteCopies copies the source files into the run's folder, so that they can be read later as

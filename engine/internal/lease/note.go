@@ -25,7 +25,7 @@ const noteVersion = 1
 
 // Note is what the hosts know of a run. Its texts are safe to print, but only the IDs have a checked form: compare
 // the names of hosts and playbooks with known ones before you use them in a command. Of a run without a note of its
-// own, such as that of an older release, only RunID and TakenOverBy are known.
+// own, only RunID and TakenOverBy are known.
 type Note struct {
 	RunID    string    `json:"run"`
 	User     string    `json:"user,omitempty"`

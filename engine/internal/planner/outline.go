@@ -119,8 +119,7 @@ func worseBudget(a, b *world.Budget) *world.Budget {
 	return a
 }
 
-// findOutline returns the outline to which the task at this address is held; nil if there is none. Plans of
-// earlier releases have no outlines.
+// findOutline returns the outline to which the task at this address is held; nil if there is none.
 func (p *Plan) findOutline(address string) *Outline {
 	for i := range p.Entries {
 		e := &p.Entries[i]

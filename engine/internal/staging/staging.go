@@ -69,7 +69,7 @@ func (c change) paths() []string {
 	if c.typ == nil || c.args == cty.NilVal {
 		return nil
 	}
-	recorded := *c.typ // an earlier release may have had fewer arguments
+	recorded := *c.typ // the run journal may have fewer arguments
 	recorded.Args = lists.Filter(c.typ.Args, func(a engine.Arg) bool { return c.args.Type().HasAttribute(a.Name) })
 	return evaluate.TextsOfKind(&recorded, c.args, engine.AbsPath)
 }

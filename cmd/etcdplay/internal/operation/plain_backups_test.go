@@ -6,7 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 )
 
-// TestKeepPlainBackups holds that an interrupted backup of an earlier release resumes, and that no encryption ends by that.
+// TestKeepPlainBackups holds that an interrupted backup of 621338df resumes, and that no encryption ends by that.
 func TestKeepPlainBackups(t *testing.T) {
 	for _, hasBegun := range []bool{true, false} {
 		c := engine.Cluster{Backups: []engine.BackupPlace{{S3: &engine.S3{}}, {S3: &engine.S3{}, IdentityFiles: []string{"key"}}}}

@@ -46,7 +46,7 @@ func TestReplaceNames(t *testing.T) {
 	}
 }
 
-// TestEarlierListenURLs holds that a run of an earlier release resumes with the values that it was planned with.
+// TestEarlierListenURLs holds that a run of 621338df resumes with the values that it was planned with.
 func TestEarlierListenURLs(t *testing.T) {
 	inv, found := inventory.Load("inventory.hcl", []byte(`inventory { language = 1 }
 cluster "c" { members = ["a"] }

@@ -150,7 +150,7 @@ func (op *Operation) findOutdatedTimers(observed inventory.Facts, left []string)
 		if observed.Auth != nil {
 			o.AssumeNoLogin()
 		}
-		if op.hasAdoptedCertificate() && observed.TLS != nil { // earlier releases have not recorded it
+		if op.hasAdoptedCertificate() && observed.TLS != nil { // the stored origin may not say so
 			o.LacksCertificate = o.LacksCertificate || (o.Certificate == "" && !o.UsesHostCertificate)
 		}
 		parts := o.FindOutdated(s)

@@ -13,8 +13,8 @@ import (
 )
 
 // A record expires only if its run has asked for that when it began, by an empty file
-// expiring/DAY/run-ID or expiring/DAY/fleet-ID. So those of earlier releases stay, and a run need not read
-// the records of all others. Errors are ignored: they only keep a record, and must not stop a run.
+// expiring/DAY/run-ID or expiring/DAY/fleet-ID. So a run need not read the records of all others.
+// Errors are ignored: they only keep a record, and must not stop a run.
 
 // Days is how many days with such runs are kept. A day also has to be that long ago. So neither a clock
 // that is ahead for a night nor a long pause costs the recent records.

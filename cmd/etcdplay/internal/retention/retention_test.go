@@ -279,7 +279,7 @@ func TestFleetLogs(t *testing.T) {
 
 func TestExpire(t *testing.T) {
 	b := newBench(t)
-	b.record(1, past{}) // of an earlier release, or it has changed the cluster
+	b.record(1, past{}) // it has not asked to expire
 	for day, p := range map[int]past{2: {}, 3: {state: runs.RunFailed}, 4: {task: "save"}, 5: {task: "save", host: localhost}, 6: {}} {
 		b.record(day, p)
 		MarkRun(b.state, b.id(day), b.day(day))

@@ -71,7 +71,7 @@ func (s *Site) FindOwnPlaybook(ref string, t Target) string {
 }
 
 // CheckOwnPlaybooks fails if a file that the inventory has for a name cannot be run with the variables of that name.
-// It warns of missing optional variables, as in a copy from an earlier release.
+// It warns of missing optional variables.
 func (s *Site) CheckOwnPlaybooks(inv *inventory.Inventory) error {
 	s.warnOfUnknownNames(inv)
 	for _, name := range ListShippedNames() {

@@ -26,7 +26,7 @@ type Timer struct {
 	Outdated []string  `json:"outdated,omitempty"` // see Compare
 	Recorder *Recorder `json:"recorder,omitempty"` // nil without a continuous backup
 
-	Origin *Origin `json:"-"` // nil for a fleet run, and for a timer of an earlier release
+	Origin *Origin `json:"-"` // nil for a fleet run, and for a timer that has not stored one
 
 	observed  string    // the content of its file of members; "" if that was not read
 	installed time.Time // when the file of Origin was written; zero if that is not known

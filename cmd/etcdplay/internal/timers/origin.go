@@ -43,7 +43,7 @@ type Origin struct {
 	Digests   map[string]string `json:"digests"` // see Subject.Digests
 	Notices   []engine.Notice   `json:"notices"` // of the copy, for the case that it cannot be read
 
-	// Earlier releases have not recorded these.
+	// These may be missing in a stored origin.
 	Operator string   `json:"operator,omitempty"` // who has installed the timer
 	Members  []string `json:"members,omitempty"`  // the names that the members had in etcd, sorted
 
@@ -74,7 +74,7 @@ func (o *Origin) Text() string {
 	return string(text) + "\n"
 }
 
-// ParseOrigin returns nil for a text that is not an origin. A timer of an earlier release has none.
+// ParseOrigin returns nil for a text that is not an origin.
 func ParseOrigin(text []byte) *Origin {
 	var o Origin
 	if json.Unmarshal(text, &o) != nil || len(o.Arguments) == 0 {
@@ -124,7 +124,7 @@ const (
 	partKeys    = "keys in identity_files"
 	partClient  = "client certificate"
 	partCA      = "CA"     // which has no digest: the timer's certificate shows it
-	partScheme  = "scheme" // which has no digest: the endpoints show it, also those of an earlier release
+	partScheme  = "scheme" // which has no digest: the endpoints show it
 )
 
 // Digests returns a digest of each part that a timer depends on. Paths of the operator's own files are

@@ -60,7 +60,7 @@ func TestLabTimerOutlivesWork(t *testing.T) {
 	s.says(play(0, "plan", "backup"), "delete 3 of 5 backups in nas")
 	s.says(schedule(0, "--dry-run"), "permanently delete 3 backups in nas that the installed timer keeps")
 	s.says(schedule(2), `--confirm="delete 3 backups"`)
-	s.shell(timerHost, "rm /opt/"+unit+"/origin.json") // as in the first release
+	s.shell(timerHost, "rm /opt/"+unit+"/origin.json")
 	s.says(schedule(2), "daily = 90", `--confirm="delete 3 backups"`)
 	s.shell(timerHost, "echo '}' >/etc/"+unit+"/inventory.hcl")
 	s.says(schedule(2), "retention is not known", `--confirm="delete 3 backups"`)

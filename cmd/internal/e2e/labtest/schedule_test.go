@@ -196,7 +196,7 @@ approval {
 	}
 	l.shell(2, here+" --remove")
 
-	// Another cluster of the same name, whose timer is from an earlier release.
+	// Another cluster of the same name, whose timer has no origin.
 	l.shell(2, "rm /opt/"+name+"/origin.json && sed -i.old 's/10.240.0.1/10.240.0.77/' /etc/"+name+"/inventory.hcl")
 	if out := schedule(2); !strings.Contains(out, "for another cluster") {
 		t.Errorf("another cluster: %s", out)

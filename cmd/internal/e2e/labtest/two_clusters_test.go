@@ -180,7 +180,7 @@ func TestLabTwoClustersMistaken(t *testing.T) {
 	events.typeLine(0, "etcdplay init "+events.url(1, events.clientPort)+" --user core >etcd-events.hcl", "--unit etcd.service")
 	const replace = "run replace-member --yes --var failed=etcd3-events"
 
-	// Earlier releases wrote this inventory.
+	// This inventory has the other cluster's unit.
 	events.typeLine(0, "sed s/etcd-events/etcd/ etcd-events.hcl >wrong.hcl")
 	events.typeLine(3, "etcdplay "+replace+" -i wrong.hcl", "the inventory's unit is etcd.service", `unit = "etcd-events.service"`)
 	if out := events.typeLine(1, "etcdplay repair --yes -i wrong.hcl", "the inventory's unit is etcd.service"); strings.Contains(out, "replace-member") {

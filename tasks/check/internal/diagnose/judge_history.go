@@ -46,7 +46,7 @@ func (j *judge) judgeHistory() {
 	}
 }
 
-// judgeUnconfirmedBreaks only warns, because for earlier releases a new backup has accepted a loss.
+// judgeUnconfirmedBreaks only warns, because the operator may have accepted such a loss by a new backup.
 func (j *judge) judgeUnconfirmedBreaks() {
 	for _, b := range slices.Backward(j.Sources.Breaks) {
 		if b.ClusterID == j.ID && b.IsUnconfirmed && !b.IsAccepted && !b.IsEnded {

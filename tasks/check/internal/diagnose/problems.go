@@ -163,7 +163,7 @@ type (
 	SkipsWrites    struct{}
 	ServesDamage   struct{}
 	DatabaseUnread struct{}
-	// HistoryChanged is a break that only the recorder of an earlier release has seen.
+	// HistoryChanged is a break that only a single member has shown.
 	HistoryChanged struct{ sources.Break }
 	// DataReturned is a break that has ended.
 	DataReturned struct {

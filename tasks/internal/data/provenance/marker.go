@@ -35,7 +35,7 @@ type Marker struct {
 	Revision       int64    `json:"revision"`          // after the bump; not compared
 	Digest         string   `json:"digest,omitempty"`  // of the restored rows, if the database is large; not compared
 	WALDir         string   `json:"wal_dir,omitempty"` // where the member will have its log, if not in member/wal
-	Path           string   `json:"path,omitempty"`    // where the directory was made; not compared, and "" from earlier releases
+	Path           string   `json:"path,omitempty"`    // where the directory was made; not compared, and may be ""
 }
 
 // MarkerFormat is the value of Marker.Format.

@@ -18,7 +18,7 @@ type RestorePoint struct {
 	Revision  int64    `json:"revision"`
 	Lost      []string `json:"lost"`
 
-	// These are empty in the restore points of earlier releases.
+	// These may be empty in a stored restore point.
 	Token    string              `json:"token,omitempty"`
 	PeerURLs map[string][]string `json:"peer_urls,omitempty"` // of the inventory's members, by host
 	Version  string              `json:"version,omitempty"`   // of this member, if it served
@@ -100,6 +100,6 @@ type SettingsFile struct {
 	Exists  bool      `json:"exists"`
 	Content []byte    `json:"content,omitempty"`
 	Attr    conn.Attr `json:"attr"`
-	// Original is where a copy with all attributes is kept; "" in the restore points of earlier releases.
+	// Original is where a copy with all attributes is kept; "" if there is none.
 	Original string `json:"original,omitempty"`
 }

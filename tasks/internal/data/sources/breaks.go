@@ -21,7 +21,7 @@ type Break struct {
 	Found         time.Time `json:"found"`
 
 	IsAccepted bool `json:"accepted,omitempty"` // the operator has given up the lost writes
-	// IsUnconfirmed says that only the recorder of an earlier release has seen it, which asked a single member.
+	// IsUnconfirmed says that only a single member has shown it: see segment.OtherHistory.
 	IsUnconfirmed bool `json:"unconfirmed,omitempty"`
 
 	Return *Return `json:"return,omitempty"` // nil unless the lost data has come back

@@ -84,7 +84,7 @@ func (l List) Choose(id string) *Source {
 }
 
 // FindEnd returns the newest backup, or the source that continues it furthest; nil if there is none. It does not simply
-// take the highest revision, because backups of earlier releases do not show where a history has ended. At equal
+// take the highest revision, because a stored backup need not show where a history has ended. At equal
 // reach it prefers the backup, and then the order of the list. A source that lacks revisions is the last resort.
 func (l List) FindEnd() *Source {
 	if len(l.Sources) == 0 {

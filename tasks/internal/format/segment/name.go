@@ -24,7 +24,7 @@ type Cause string
 const (
 	Started      Cause = "start"     // it had no earlier chain
 	Compacted    Cause = "compacted" // a compaction has removed revisions that it had not read
-	OtherHistory Cause = "history"   // a member has other revisions than were recorded. Only earlier releases began a chain for that
+	OtherHistory Cause = "history"   // a member has other revisions than were recorded. It is only read: the recorder asks a quorum
 	LostWrites   Cause = "lost"      // a quorum has other revisions than were recorded
 	OtherCluster Cause = "cluster"   // the cluster has another ID
 	Behind       Cause = "behind"    // to catch up would have stalled the cluster's writes

@@ -115,7 +115,7 @@ type watched struct {
 	expected []*planfile.Expected
 }
 
-// readPlan reads the plan that the run's folder keeps. Runs of older versions have none.
+// readPlan reads the plan that the run's folder keeps, if it has one.
 func (w *watched) readPlan(r *runs.Record) error {
 	f, err := planfile.OfRun(r)
 	if f == nil || err != nil {

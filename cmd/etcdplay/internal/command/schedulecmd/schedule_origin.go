@@ -75,7 +75,7 @@ func readIfThere(ctx context.Context, host conn.Reader, file string) ([]byte, er
 // the timer of another cluster that has the same name.
 func (t installedTimer) findOrigin(host conn.Reader, job schedule.Job, s timers.Subject) (*timers.Origin, error) {
 	earlier := t.origin
-	if earlier == nil { // an earlier release has left only the inventory
+	if earlier == nil { // the timer has only its inventory
 		c := t.cluster
 		if c == nil {
 			return nil, nil // there is none, or it is damaged and will be replaced
