@@ -19,9 +19,7 @@ func hasAcceptedChanges(r *runs.Record) bool {
 // its variable files: a run can be closed whatever has become of the files.
 func (b *Binding) loadPlaybook(src *Source) (*hcl.Playbook, error) {
 	if src.usesCopies {
-		recorded := b.site
-		recorded.Sent = src.Past.Source
-		original, _, _, err := recorded.ReadPlaybook(src.Playbook)
+		original, err := b.readCopy(src.Past)
 		if err == nil && original.Digest() == src.Past.Playbook.Digest {
 			b.warnOfEdits(original, src.Playbook)
 			return original, nil
@@ -31,6 +29,14 @@ func (b *Binding) loadPlaybook(src *Source) (*hcl.Playbook, error) {
 	if err != nil && src.Past != nil {
 		return nil, b.explainUnloadable(src.Past, err)
 	}
+	return pb, err
+}
+
+// readCopy reads the playbook of a run from the run's copies.
+func (b *Binding) readCopy(r *runs.Record) (*hcl.Playbook, error) {
+	recorded := b.site
+	recorded.Sent = r.Source
+	pb, _, _, err := recorded.ReadPlaybook(r.Invocation.Playbook)
 	return pb, err
 }
 

@@ -45,7 +45,7 @@ func refuseEarlyRun(r *runs.Record) error {
 // explainUnloadable returns the error of a past run's playbook. That is a *StrandedError if the run is open, and its own
 // copy of the playbook does not load either, so that no edit is to blame.
 func (b *Binding) explainUnloadable(r *runs.Record, err error) error {
-	if _, copyErr := b.site.LoadRecorded(r); copyErr == nil || r.HasEnded() {
+	if _, copyErr := b.readCopy(r); copyErr == nil || r.HasEnded() {
 		return err
 	}
 	return newStranded(r, "its playbook does not load", exit.Diagnose(err))
