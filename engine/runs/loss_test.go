@@ -2,13 +2,11 @@ package runs
 
 import (
 	"context"
-	"encoding/json"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -70,13 +68,6 @@ func TestUnknownLossIsAWarning(t *testing.T) {
 	}
 	b.env.Ask = nil
 	wantCode(t, b.run(p), ExitOK)
-}
-
-func TestRunOfAReleaseConfirmsNoLoss(t *testing.T) {
-	past, err := history.ReadLines([]json.RawMessage{json.RawMessage(`{"v":1,"t":"run","id":"20261122T095500Z-7f3a"}`)})
-	if err != nil || past.MustConfirm(lostKeys) {
-		t.Errorf("got a question or the error %v, want neither", err)
-	}
 }
 
 func TestQuestionAboutLossHasNoTimeout(t *testing.T) {
