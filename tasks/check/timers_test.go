@@ -22,16 +22,16 @@ func TestTimers(t *testing.T) {
 		return pair.Cert
 	}
 	good, ending := string(signing.Encode(issue(300))), string(signing.Encode(issue(10)))
-	trusted, serving := pki.Subjects(issue(300).RawSubject), "https://10.0.0.8:2379 https://10.0.0.2:2379"
+	trusted, serving := pki.Subjects(issue(300).RawSubject), []string{"https://10.0.0.8:2379", "https://10.0.0.2:2379"}
 	for name, c := range map[string]struct {
 		timer   facts.Timer
 		accepts pki.Subjects
 		want    string
 	}{
-		"it follows":                  {facts.Timer{Outdated: "x", FollowsAt: []string{serving}}, "", "timer-outdated note"},
+		"it follows":                  {facts.Timer{Outdated: "x", FollowsAt: serving}, "", "timer-outdated note"},
 		"it knows no serving member":  {facts.Timer{Outdated: "x", FollowsAt: []string{"https://10.0.0.9:2379"}}, "", "timer-outdated warning"},
-		"it follows, but has failed":  {facts.Timer{Outdated: "x", FollowsAt: []string{serving}, Failed: true}, "", "timer-outdated warning"},
-		"it follows, but is off":      {facts.Timer{Outdated: "x", FollowsAt: []string{serving}, Off: true}, "", "timer-off warning"},
+		"it follows, but has failed":  {facts.Timer{Outdated: "x", FollowsAt: serving, Failed: true}, "", "timer-outdated warning"},
+		"it follows, but is off":      {facts.Timer{Outdated: "x", FollowsAt: serving, Off: true}, "", "timer-off warning"},
 		"a good certificate":          {facts.Timer{Certificate: good}, trusted, ""},
 		"a certificate near its end":  {facts.Timer{Certificate: ending}, trusted, "timer-certificate warning"},
 		"a certificate of another CA": {facts.Timer{Certificate: good}, "another CA", "timer-certificate warning"},
