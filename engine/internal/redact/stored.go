@@ -36,8 +36,8 @@ func isOutsideResult(t *engine.Type, path cty.Path) bool {
 	return holdsOutsideText(name) || (isOpaque(t) && name != "status")
 }
 
-// MarkResults is Scrubber.MarkSecrets for the results of a task, whose type may be nil. An ordinary secret counts only
-// in results from outside.
+// MarkResults marks every result of a task that contains a secret, so that journals and saved plans leave it out even if
+// the mark was lost on the way. The type may be nil. An ordinary secret counts only in results from outside.
 func MarkResults(s *Scrubber, t *engine.Type, results cty.Value) cty.Value {
 	if t != nil && t.Role == engine.Calls {
 		return MarkOutput(s, results)
@@ -103,8 +103,8 @@ func Decisions(s *Scrubber, decided engine.Decided) engine.Decided {
 	return masked
 }
 
-// RestoreState repairs a recorded state in which an ordinary secret is masked. Earlier releases did that even in
-// paths and in the names of fields. The state stays as it is unless exactly one ordinary secret is known.
+// RestoreState repairs a recorded state in which an ordinary secret is masked. State does that in the text of a
+// file, which Settle may have to compare. The state stays as it is unless exactly one ordinary secret is known.
 func RestoreState(s *Scrubber, state json.RawMessage) json.RawMessage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
