@@ -24,7 +24,6 @@ import (
 // tested in engine/runs.
 func TestCodes(t *testing.T) {
 	made := map[string]bool{string(diag.FormatMeaning): true} // by TestFormatKeepsMeaning
-	made[string(diag.EarlierFragments)] = true                // by TestEarlierFragments
 	made[string(diag.InternalLocal)] = true                   // by TestInternalLocals
 	note := func(ds engine.Diagnostics) {
 		for _, d := range ds {

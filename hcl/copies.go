@@ -3,6 +3,7 @@ package hcl
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -118,4 +119,50 @@ func (s *loader) describeUse(at engine.Range) string {
 	}
 	_, name, _ := strings.Cut(strings.TrimSuffix(at.File, ".hcl"), "/fragments/")
 	return fmt.Sprintf("fragment %s line %d: %s", name, at.Start.Line, string(text))
+}
+
+// adviseOnCopies adds to the first error of each copy what to do if the copy is older than the shipped fragments. Such
+// an error can be anywhere in the copy, and looks like a mistake of its author.
+func (s *loader) adviseOnCopies(found engine.Diagnostics) {
+	isSeen := map[string]bool{}
+	for i, d := range found {
+		if d.Severity != engine.Error || d.Subject == nil {
+			continue
+		}
+		file := d.Subject.File
+		if isSeen[file] || !s.wantsShippedFragments[file] {
+			continue
+		}
+		isSeen[file] = true
+		if name := s.findOriginalName(s.sources[file]); name != "" {
+			found[i].Detail += fmt.Sprintf("\n\nIf you copied %s from an earlier release, the copy may not fit the current fragments. "+
+				"Move your changes into an extension of %[1]s (see %s), or into a new copy, which %s prints.",
+				name, advice.Inline("explain", "extends"), advice.Inline("show", "--resolved", name))
+		}
+	}
+}
+
+// findOriginalName returns the shipped playbook that has the most lines in common with a text, or "" if those are too
+// few for a copy.
+func (s *loader) findOriginalName(text []byte) string {
+	const fewestLines = 8 // unrelated playbooks share lines such as "}" and "locals {"
+	has := map[string]bool{}
+	for line := range bytes.Lines(text) {
+		has[string(line)] = true
+	}
+	files, _ := fs.Glob(s.shipped, "*.hcl") // the pattern is valid
+	best, most := "", fewestLines
+	for _, file := range files {
+		src, _ := fs.ReadFile(s.shipped, file) // what cannot be read has no line in common
+		common := map[string]bool{}
+		for line := range bytes.Lines(src) {
+			if has[string(line)] {
+				common[string(line)] = true
+			}
+		}
+		if len(common) > most {
+			best, most = file, len(common)
+		}
+	}
+	return strings.TrimSuffix(best, ".hcl")
 }

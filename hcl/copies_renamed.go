@@ -1,8 +1,6 @@
 package hcl
 
 import (
-	"bytes"
-	"io/fs"
 	"slices"
 	"strings"
 	"unicode"
@@ -60,34 +58,20 @@ func (s *loader) findRenamed(main *syntax.File, missing declaredName) *declarati
 	return similar
 }
 
-// findOriginal returns the shipped playbook that has the most lines in common with a file, with its fragments;
-// nil if none can be read.
+// findOriginal returns the shipped playbook of which a file is a copy, with its fragments; nil if there is none.
 func (s *loader) findOriginal(main *syntax.File) *syntax.File {
-	has := map[string]bool{}
-	for line := range bytes.Lines(main.Source) {
-		has[string(line)] = true
+	name := s.findOriginalName(main.Source)
+	if name == "" {
+		return nil
 	}
-	names, _ := fs.Glob(s.shipped, "*.hcl") // the pattern is valid
-	best, most := "", 0
-	for _, name := range names {
-		src, _ := fs.ReadFile(s.shipped, name) // what cannot be read has no line in common
-		common := map[string]bool{}
-		for line := range bytes.Lines(src) {
-			if has[string(line)] {
-				common[string(line)] = true
-			}
-		}
-		if len(common) > most {
-			best, most = Shipped+"/"+name, len(common)
-		}
-	}
+	path := Shipped + "/" + name + ".hcl"
 	other := newLoader(Options{Shipped: s.shipped, Cache: s.cache}) // its files are not sources of the playbook
-	src, err := other.read(best)
+	src, err := other.read(path)
 	if err != nil {
 		return nil
 	}
-	file, found := other.parseFile(best, src)
-	if found.HasErrors() || other.readFragments(&attempt{}, file).HasErrors() {
+	file, found := other.parseFile(path, src)
+	if found.HasErrors() || other.readFragments(file).HasErrors() {
 		return nil
 	}
 	return file

@@ -1,17 +1,13 @@
 package hcl_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/hcl"
-	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/playbooks"
-	"github.com/etcdplay/etcdplay/tasks"
 )
 
 func TestErrorsOfCopiesAreInTheCopy(t *testing.T) {
@@ -23,7 +19,7 @@ func TestErrorsOfCopiesAreInTheCopy(t *testing.T) {
 		edits        []string
 		line, detail string
 	}{
-		"renamed local":    {[]string{"local.others", "local.rest", "others        =", "rest =", `"replace-member" {`, `"ours" {`}, "rest =", `renamed to "rest"`},
+		"renamed local":    {[]string{"local.others", "local.rest", "others    =", "rest =", `"replace-member" {`, `"ours" {`}, "rest =", `renamed to "rest"`},
 		"renamed variable": {[]string{"var.failed", "var.broken", `variable "failed"`, `variable "broken"`}, `variable "broken"`, "use var.failed"},
 		"renamed task":     {[]string{"task.before.", "task.first.", `"etcd_members" "before"`, `"etcd_members" "first"`}, `"first"`, "use task.before"},
 		"changed as well":  {[]string{"local.reused", "local.re_used", "reused        = local.target.name ==", "re_used = true || local.target.name =="}, "re_used =", `renamed to "re_used"`},
@@ -94,45 +90,30 @@ func TestEveryLineOfACopy(t *testing.T) {
 	}
 }
 
-// oldPlaybook declares a name that recovery/options has declared only since a later release.
-const oldPlaybook = `playbook "ours" { language = 1 }
-variable "lost_members" { default = 1 }
-include "recovery/options" {}
-output "ours" { value = var.lost_members }
-`
-
-func TestEarlierFragments(t *testing.T) {
-	p, found := loadFiles("ours.hcl", oldPlaybook)
-	isWarning := func(d engine.Diagnostic) bool {
-		return d.Code == string(diag.EarlierFragments) && strings.Contains(d.Detail, "release bdfc2540")
+func TestAdviceForCopiesOfEarlierReleases(t *testing.T) {
+	original, err := playbooks.FS.ReadFile("replace-member.hcl")
+	if err != nil {
+		t.Fatal(err)
 	}
-	if found.HasErrors() || !slices.ContainsFunc(found, isWarning) {
-		t.Fatalf("want a warning that names the newest release that fits, got:\n%s", findingsText(found, p.Sources()))
-	}
+	edit := func(from, to string) string { return strings.ReplaceAll(string(original), from, to) }
+	p, _ := loadFiles("copy.hcl", edit("local.place", "local.gone"))
 	resolved, _, _ := p.Resolve()
-	if _, found := loadFiles("ours.hcl", string(resolved)); found.HasErrors() || slices.ContainsFunc(found, isWarning) {
-		t.Errorf("the advised command must end the warning, got %v", found)
-	}
-	_, found = loadFiles("ours.hcl", oldPlaybook+"output \"typo\" { value = var.none }\n")
-	if len(found) != 1 || found[0].Code != string(diag.UndeclaredVariable) {
-		t.Errorf("want only the author's mistake, got %v", found)
-	}
-}
-
-// A later program may have further releases that fit, or corrected ones.
-func TestRunKeepsItsEarlierFragments(t *testing.T) {
-	p, _ := loadFiles("ours.hcl", oldPlaybook)
-	recorded := fstest.MapFS{}
-	later := strings.NewReplacer(hcl.Shipped+"/", "", "bdfc2540", "of-the-run", `"5m"`, `"77m"`)
-	for path, text := range p.Sources() {
-		recorded[later.Replace(path)] = &fstest.MapFile{Data: []byte(later.Replace(string(text)))}
-	}
-	own := fstest.MapFS{"ours.hcl": recorded["ours.hcl"]}
-	resumed, found := hcl.Load("ours.hcl", hcl.Options{Types: tasks.Types(), ReadFile: own.ReadFile, Shipped: recorded})
-	if found.HasErrors() {
-		t.Fatal(found)
-	}
-	if text, _, _ := resumed.Resolve(); !strings.Contains(string(text), `"77m"`) {
-		t.Errorf("want the fragments that the run has stored, got:\n%s", text)
+	for name, c := range map[string]struct {
+		text string
+		want int
+	}{
+		"a fragment is gone":          {edit(`"join/at-boot"`, `"join/gone"`), 1},
+		"fragments have lost a local": {edit("local.adds_first", "local.gone"), 1},
+		"fragments need a local":      {edit("  reused        =", "  other ="), 1},
+		"without fragments":           {string(resolved), 0},
+		"not a copy":                  {"playbook \"ours\" { language = 1 }\ninclude \"join/gone\" {}\n", 0},
+	} {
+		_, found := loadFiles("copy.hcl", c.text)
+		advised := lists.Filter(found, func(d engine.Diagnostic) bool {
+			return strings.Contains(d.Detail, "explain extends") && strings.Contains(d.Detail, "show --resolved replace-member`")
+		})
+		if !found.HasErrors() || len(advised) != c.want {
+			t.Errorf("%s: want errors, of which %d have the advice; got %v", name, c.want, found)
+		}
 	}
 }

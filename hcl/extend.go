@@ -25,7 +25,7 @@ const Shipped = "etcdplay:playbooks"
 // mergeWithBase merges a site playbook with the one it extends, which can be a site
 // playbook too. Any other playbook is returned unchanged. files are the files that led
 // here, this one last. The result is nil if the base cannot be loaded.
-func (s *loader) mergeWithBase(a *attempt, p *syntax.Playbook, files []string) (*syntax.Playbook, engine.Diagnostics) {
+func (s *loader) mergeWithBase(p *syntax.Playbook, files []string) (*syntax.Playbook, engine.Diagnostics) {
 	if p.Site == nil {
 		return p, nil
 	}
@@ -57,14 +57,14 @@ func (s *loader) mergeWithBase(a *attempt, p *syntax.Playbook, files []string) (
 		return nil, finding(diag.BaseDepth, "Too many nested extends", "Playbooks can extend each other up to %d levels deep, and %s exceeds that: %s.",
 			maxExtendsDepth, name, strings.Join(append(slices.Clone(files), name), " -> "))
 	}
-	base, found := s.decodeFile(a, name, src)
+	base, found := s.decodeFile(name, src)
 	if base == nil {
 		return nil, found
 	}
 	if ds := checkBaseVersion(e, base); ds.HasErrors() {
 		return nil, append(found, ds...)
 	}
-	base, more := s.mergeWithBase(a, base, append(slices.Clone(files), name))
+	base, more := s.mergeWithBase(base, append(slices.Clone(files), name))
 	found = append(found, more...)
 	if base == nil {
 		return nil, found

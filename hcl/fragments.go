@@ -15,15 +15,15 @@ import (
 )
 
 // readFragments gives a file the fragments that it includes, and those theirs.
-func (s *loader) readFragments(a *attempt, f *syntax.File) (found engine.Diagnostics) {
+func (s *loader) readFragments(f *syntax.File) (found engine.Diagnostics) {
 	for _, b := range f.Includes() {
-		found = append(found, s.readFragment(a, f, b)...)
+		found = append(found, s.readFragment(f, b)...)
 	}
 	return found
 }
 
 // readFragment reads fragments/NAME.hcl beside the playbook, or else the shipped file of that name.
-func (s *loader) readFragment(a *attempt, f *syntax.File, include *hclsyntax.Block) engine.Diagnostics {
+func (s *loader) readFragment(f *syntax.File, include *hclsyntax.Block) engine.Diagnostics {
 	name := include.Labels[0]
 	finding := func(summary, format string, args ...any) engine.Diagnostics {
 		return engine.Diagnostics{diag.New(diag.BadFragment, summary, include.LabelRanges[0], diag.Place{In: "include " + diag.Quote(name)}, format, args...)}
@@ -38,15 +38,12 @@ func (s *loader) readFragment(a *attempt, f *syntax.File, include *hclsyntax.Blo
 	src, err := s.read(path)
 	wantsShipped := isShipped(path) || errors.Is(err, fs.ErrNotExist)
 	if wantsShipped && s.shipped != nil {
-		folder = Shipped
-		path, src, err = s.readShippedFragment(a, f, file)
-		if a.first == nil && !isShipped(f.Name) {
-			a.first = &inclusion{f, include}
-		}
+		folder, path = Shipped, Shipped+"/"+file
+		src, err = fs.ReadFile(s.shipped, file)
+		s.wantsShippedFragments[f.Name] = !isShipped(f.Name)
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		a.lacksFragment = true
 		return finding("Unknown fragment", "There is no file %s, and etcdplay has no fragment of that name.%s", beside, diag.DidYouMean(name, s.listFragments()))
 	case err != nil:
 		return finding("Fragment cannot be read", "%s: %s.", path, withoutPath(err))
@@ -58,7 +55,7 @@ func (s *loader) readFragment(a *attempt, f *syntax.File, include *hclsyntax.Blo
 		return found
 	}
 	f.SetFragment(include, fragment, folder)
-	return s.readFragments(a, fragment)
+	return s.readFragments(fragment)
 }
 
 // listFragments returns the names of the shipped fragments.

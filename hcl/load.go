@@ -19,7 +19,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/hashicorp/hcl/v2"
@@ -79,6 +78,8 @@ type loader struct {
 	siteFolders []string        // in which a site may expect its templates to be found
 	borrowed    map[string]bool // the paths of templates that do not exist, for which shipped ones are taken
 
+	wantsShippedFragments map[string]bool // the site's files that include a fragment which is not beside them
+
 	shippedVariables sync.Map // answers of isShippedVariable, by the text of the declaration
 	folders          map[string]*check.Folder
 	loaded           map[string]*Playbook // called playbooks by path; nil for one that cannot be loaded
@@ -101,6 +102,7 @@ func Load(path string, o Options) (*Playbook, engine.Diagnostics) {
 	}
 	p, found := s.loadPlaybook(path, src, nil)
 	found = append(found, s.calleeFindings...)
+	s.adviseOnCopies(found)
 	if p == nil {
 		return s.emptyPlaybook(path), found
 	}
@@ -119,6 +121,8 @@ func newLoader(o Options) *loader {
 		borrowed: map[string]bool{},
 		folders:  map[string]*check.Folder{},
 		loaded:   map[string]*Playbook{},
+
+		wantsShippedFragments: map[string]bool{},
 	}
 	s.setReaders()
 	return s
@@ -130,18 +134,18 @@ func (s *loader) emptyPlaybook(path string) *Playbook {
 	return &Playbook{Playbook: &check.Playbook{Playbook: &syntax.Playbook{File: file}}, loader: s}
 }
 
-// loadWith is loadPlaybook with the shipped fragments of one release.
-func (s *loader) loadWith(a *attempt, path string, src []byte, stack []string) (*Playbook, engine.Diagnostics) {
-	decoded, found := s.decodeFile(a, path, src)
+// loadPlaybook reads one playbook; stack holds the files that led to it.
+func (s *loader) loadPlaybook(path string, src []byte, stack []string) (*Playbook, engine.Diagnostics) {
+	decoded, found := s.decodeFile(path, src)
 	if decoded == nil {
 		return nil, found
 	}
-	decoded, more := s.mergeWithBase(a, decoded, []string{filepath.Clean(path)})
+	decoded, more := s.mergeWithBase(decoded, []string{filepath.Clean(path)})
 	found = append(found, more...)
 	if decoded == nil {
 		return nil, diag.Sort(found)
 	}
-	found = append(found, s.warnOfInternalLocals(decoded)...)
+	found = append(found, warnOfInternalLocals(decoded)...)
 	return s.checkPlaybook(decoded, append(stack, filepath.Clean(path)), found)
 }
 
@@ -182,7 +186,6 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 	p.digest = p.computeDigest()
 	p.taskNames = p.listTaskNames()
 	p.ownTemplates = s.findOwnTemplates(p)
-	more = slices.DeleteFunc(more, s.isShippedLocalTask)
 	found = diag.Sort(s.moveToCopies(append(found, more...), layers...))
 	p.planWarnings = p.listPlanWarnings(found)
 	return p, found
@@ -193,17 +196,6 @@ func (p *Playbook) listTaskNames() cty.Value {
 		return cty.ListValEmpty(cty.String)
 	}
 	return cty.ListVal(lists.Map(p.Tasks, func(t *check.Task) cty.Value { return cty.StringVal(t.Name) }))
-}
-
-// isShippedLocalTask reports whether a finding warns that a shipped task runs on this machine. A run of an earlier
-// release has copies of such tasks, and the operator cannot edit them.
-func (s *loader) isShippedLocalTask(d engine.Diagnostic) bool {
-	if d.Code != string(diag.RunsLocally) {
-		return false
-	}
-	file := d.Subject.File
-	name, hasShippedPath := strings.CutPrefix(file, "playbooks/") // as when it is run by its name
-	return isShipped(file) || (hasShippedPath && s.equalsShipped(name, s.sources[file]))
 }
 
 // listPlanWarnings returns the findings that a plan repeats, with those of the called playbooks.
@@ -222,10 +214,10 @@ func (p *Playbook) listPlanWarnings(found engine.Diagnostics) engine.Diagnostics
 }
 
 // decodeFile parses and decodes one file, with its fragments.
-func (s *loader) decodeFile(a *attempt, path string, src []byte) (*syntax.Playbook, engine.Diagnostics) {
+func (s *loader) decodeFile(path string, src []byte) (*syntax.Playbook, engine.Diagnostics) {
 	file, found := s.parseFile(path, src)
 	if !found.HasErrors() {
-		found = s.moveToCopies(s.readFragments(a, file), file)
+		found = s.moveToCopies(s.readFragments(file), file)
 	}
 	if found.HasErrors() {
 		return nil, found

@@ -323,4 +323,3 @@ phase "prove" {
 }
 
 include "bootstrap/outputs" {}
-include "bootstrap/aliases" {}

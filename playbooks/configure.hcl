@@ -108,9 +108,3 @@ output "kubeadm" {
   value       = length(local.extra_args) == 0 ? null : etcd::kubeadm_advice(local.extra_args)
   description = "How to keep the settings across kubeadm upgrade; null without kubeadm."
 }
-
-# For extensions.
-locals {
-  extra_set  = [for flag, value in local.extra_args : "{name: ${flag}, value: '${value}'}" if value != ""]
-  extra_gone = [for flag, value in local.extra_args : flag if value == ""]
-}

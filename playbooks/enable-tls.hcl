@@ -304,19 +304,3 @@ output "inventory_hosts" {
   }) }
   description = "The URLs and certificate files of the hosts from now on."
 }
-
-# For extensions.
-locals {
-  files     = local.tls.new
-  all_files = local.tls.all
-  lacking   = local.tls.lacking
-  for_nobody = {
-    cert_file      = null, key_file = null, ca_file = null, client_cert_auth = false
-    peer_cert_file = null, peer_key_file = null, peer_ca_file = null, peer_client_cert_auth = false
-  }
-  added = { for h in local.hosts : h.name => merge(
-    { for name, value in local.for_clients : name => value if !contains(local.has_server, h.name) },
-    { for name, value in local.for_peers : name => value if !contains(local.has_peer, h.name) },
-  ) }
-  http_left = { for h in local.inventory : h.name => [for u in h.member.listen_client_urls : u if local.stays_open] }
-}

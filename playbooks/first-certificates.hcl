@@ -24,15 +24,3 @@ phase "install" {
   include "certificates/first-checks" {}
   include "certificates/first-install" {}
 }
-
-# For extensions.
-locals {
-  for_clients = { for name, n in local.needs : name => n.clients }
-  for_peers   = { for name, n in local.needs : name => n.peers }
-  no_files = {
-    cert_file      = null, key_file = null, ca_file = null
-    peer_cert_file = null, peer_key_file = null, peer_ca_file = null
-  }
-  sides     = { for name, f in local.files : name => f.key_file == f.peer_key_file ? "both" : var.side }
-  own_names = { for h in var.hosts : h.name => [for n in [h.address, "localhost", "127.0.0.1"] : n if local.signs] }
-}

@@ -51,3 +51,58 @@ func findChangingTypes() map[string]bool {
 	}
 	return mayChange
 }
+
+// TestNothingIsUnused finds the fragments that no playbook includes, and the locals that no playbook reads. The loader
+// does not warn of a local in a fragment, because another playbook may need it.
+func TestNothingIsUnused(t *testing.T) {
+	books := shippedByName(t)
+	isUsed := map[string]bool{} // by the name of a file, and by that name with a local
+	for name := range books {
+		if strings.HasPrefix(name, "fragments/") {
+			continue
+		}
+		files := listFiles(books, name)
+		var read []string
+		for _, file := range files {
+			each(books[file].body, func(x *hclsyntax.ScopeTraversalExpr) {
+				read = append(read, reference.FindString(books[file].text(x)))
+			})
+		}
+		for _, file := range files {
+			isUsed[file] = true
+			for _, used := range read {
+				isUsed[file+" "+used] = true
+			}
+		}
+	}
+	for file, b := range books {
+		if !isUsed[file] {
+			t.Errorf("no playbook includes %s", file)
+		}
+		for _, name := range b.listNames() {
+			if strings.HasPrefix(name, "local.") && !isUsed[file+" "+name] {
+				t.Errorf("%s: nothing reads %s", file, name)
+			}
+		}
+	}
+}
+
+// TestExtensionsGetTheSameSteps holds that no shipped playbook behaves differently for being extended.
+func TestExtensionsGetTheSameSteps(t *testing.T) {
+	for _, b := range shipped(t) {
+		each(b.body, func(x *hclsyntax.ScopeTraversalExpr) {
+			if text := b.text(x); text == "run.extended" || text == "run.is_extension" {
+				t.Errorf("%s: an extension gets the same steps as its base, so do not read %s", x.Range(), text)
+			}
+		})
+	}
+}
+
+// listFiles returns the name of a file, and those of the fragments that it includes at any depth.
+func listFiles(books map[string]book, name string) []string {
+	files := []string{name}
+	for _, include := range books[name].listIncludes() {
+		files = append(files, listFiles(books, "fragments/"+include.Labels[0])...)
+	}
+	return files
+}

@@ -20,7 +20,10 @@ include "join-member/options" {}
 locals {
   target    = var.new
   endpoints = coalesce(var.endpoints, cluster.endpoints)
+}
 
+# For extensions.
+locals {
   # 2. What the template gets.
   added = merge(task.add, { member = local.member, token = coalesce(var.token, cluster.token) })
 }

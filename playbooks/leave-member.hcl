@@ -154,12 +154,3 @@ output "data" {
   value       = coalesce(task.data.moved, false) ? task.data.to : null
   description = "Where the data directory was moved to; null if there was none, or the host was not contacted."
 }
-
-# For extensions.
-locals {
-  others     = [for m in task.before_health.members : m if !m.learner && m.id != local.id]
-  votes      = anytrue([for m in task.before_health.members : !m.learner if m.id == local.id])
-  quorum     = etcd::quorum(etcd::without(task.before_health.members, []).voters)
-  stop_first = local.rest.stop_first
-  spare      = local.rest.spare
-}

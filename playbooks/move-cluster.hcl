@@ -398,17 +398,3 @@ output "tolerates" {
 output "inventory_members" {
   value = concat([for m in local.move.staying : m.host if m.host != ""], local.move.joining[*].name)
 }
-
-# For extensions.
-locals {
-  inventory = [for name, h in host : h if name != "localhost"]
-  old       = local.move.old
-  reached   = local.move.reached
-  vacated   = local.move.vacated
-  present   = local.move.present
-  joining   = local.move.joining
-  leaving   = local.move.leaving
-  staying   = local.move.staying
-  hostless  = local.move.hostless
-  size      = local.move.size
-}

@@ -4,8 +4,8 @@ package playbooks
 
 import "embed"
 
-// FS is the playbooks with their fragments, templates and lists of promised names, by the path they have beside this
+// FS is the playbooks with their fragments and templates, by the path they have beside this
 // file: "replace-member.hcl", "templates/etcd-member.conf.tmpl".
 //
-//go:embed *.hcl fragments interface templates
+//go:embed *.hcl fragments templates
 var FS embed.FS

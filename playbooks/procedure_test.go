@@ -100,28 +100,6 @@ func TestProceduresIntroduceNames(t *testing.T) {
 	}
 }
 
-// TestFragmentsForCopiesAreCurrent holds that a correction in a main file also reaches the copies of earlier releases.
-func TestFragmentsForCopiesAreCurrent(t *testing.T) {
-	books := shippedByName(t)
-	for _, fragment := range books {
-		if !fragment.isForCopies() {
-			continue
-		}
-		main, hasMain := books[strings.Split(fragment.name, "/")[1]]
-		if !hasMain {
-			continue // several playbooks shared the fragment
-		}
-		each(main.body, func(current *hclsyntax.Block) {
-			for _, kept := range fragment.body.Blocks {
-				isSameBlock := len(kept.Labels) > 0 && kept.Type == current.Type && slices.Equal(kept.Labels, current.Labels)
-				if isSameBlock && !slices.Equal(strings.Fields(fragment.text(kept)), strings.Fields(main.text(current))) {
-					t.Errorf("%s: the block differs from %s; change both", kept.DefRange(), current.DefRange())
-				}
-			}
-		})
-	}
-}
-
 // TestRepeatedVariablesAreEqual compares the variables that a main file declares for its readers with the fragments
 // from which other playbooks get them. Only error messages may differ, because their advice depends on the playbook.
 func TestRepeatedVariablesAreEqual(t *testing.T) {

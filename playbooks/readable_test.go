@@ -62,11 +62,6 @@ func shippedByName(t *testing.T) map[string]book {
 	return books
 }
 
-// isForCopies reports whether b is a fragment that only sites' copies of earlier playbooks include.
-func (b book) isForCopies() bool {
-	return strings.HasPrefix(string(b.src), "# For copies of earlier releases.")
-}
-
 // each calls visit for each node of the type T in root.
 func each[T hclsyntax.Node](root hclsyntax.Node, visit func(T)) {
 	_ = hclsyntax.VisitAll(root, func(n hclsyntax.Node) hcl.Diagnostics {
@@ -129,8 +124,6 @@ func TestNoTextIsCutByHand(t *testing.T) {
 		`regex("^([^:]+):(.*)$", o)`,
 		// Only counts the numbers of a version that version_minor has accepted.
 		`split(".", var.to)`,
-		// A released local has the minor release as a number.
-		`split(".", v)`,
 	}
 	for _, b := range shipped(t) {
 		each(b.body, func(call *hclsyntax.FunctionCallExpr) {
@@ -159,9 +152,6 @@ func TestNoBlockIsCopied(t *testing.T) {
 	const mostLines = 7
 	first := map[string]string{}
 	for _, b := range shipped(t) {
-		if b.isForCopies() {
-			continue
-		}
 		each(b.body, func(block *hclsyntax.Block) {
 			if len(block.Labels) == 0 || strings.Count(b.text(block), "\n") < mostLines {
 				return

@@ -83,6 +83,8 @@ locals {
   leader  = task.before_health.leader_id
   order   = etcd::removal_order(local.leaving, task.before_health)
 
+  staying = [for m in task.before.members : m.id if !m.learner && !contains(local.ids, m.id)]
+
   # How many more voters may fail: now, and after the removal.
   spare_now = etcd::without(task.before_health.members, []).spare
   rest      = etcd::without(task.before_health.members, local.ids)
@@ -203,16 +205,4 @@ include "proved-tolerance" {}
 
 output "inventory_members" {
   value = var.rejoin ? null : etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
-}
-
-# For extensions.
-locals {
-  inventory     = [for name, h in host : h if name != "localhost"]
-  found         = { for m in local.placed : m.id => m.host }
-  voters        = [for m in task.before.members : m.id if !m.learner]
-  staying       = [for id in local.voters : id if !contains(local.ids, id)]
-  serving_now   = etcd::without(task.before_health.members, []).serving
-  serving_after = local.rest.serving
-  spare         = local.rest.spare
-  silent        = local.rest.silent
 }

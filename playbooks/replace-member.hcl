@@ -40,7 +40,7 @@ variable "even_if_healthy" {
 variable "add_first" {
   type        = bool
   default     = null
-  description = "If all members are healthy and the replacement is another host, remove the old member only when the new one votes. Default: true, unless a site playbook adds, changes or drops tasks."
+  description = "If all members are healthy and the replacement is another host, remove the old member only when the new one votes. Default: true."
 }
 
 variable "as_learner" {
@@ -56,14 +56,18 @@ variable "set_old_data_aside" {
 # var.health_timeout: how long a member may take to catch up, and the cluster to become healthy.
 include "health-timeout" {}
 
+# For extensions.
 locals {
-  target        = coalesce(var.replacement, var.failed)
+  target    = coalesce(var.replacement, var.failed)
+  others    = [for h in cluster.members : h if h.name != var.failed.name]
+  endpoints = flatten(local.others[*].member.client_urls)
+  old       = etcd::member_for(task.before.members, var.failed)
+  added     = merge(task.add, { member = local.target.member, token = cluster.token })
+}
+
+locals {
   reused        = local.target.name == var.failed.name
-  others        = [for h in cluster.members : h if h.name != var.failed.name]
-  endpoints     = flatten(local.others[*].member.client_urls)
   new_endpoints = concat(local.endpoints, local.target.member.client_urls)
-  old           = etcd::member_for(task.before.members, var.failed)
-  added         = merge(task.add, { member = local.target.member, token = cluster.token })
 }
 
 # Chooses the order: a healthy member that is replaced on another host stays until the new member votes.

@@ -206,10 +206,10 @@ phase "prepare" {
     skip_hash_check = local.unhashed
   }
 
-  # 4. etcdctl snapshot restore. The copy that was sent becomes the database, unless a site's task may still need it.
+  # 4. etcdctl snapshot restore. The copy that was sent becomes the database.
   task "etcd_snapshot_restore" "restore" {
     snapshot              = local.file
-    consume               = task.send[target.name].status == "ok" && !run.extended
+    consume               = task.send[target.name].status == "ok"
     data_dir              = local.inside[target.name] ? local.new_data_inside : local.new_data
     wal_dir               = local.wal_dirs[target.name]
     name                  = target.member.name
@@ -440,6 +440,3 @@ phase "prove" {
 
 # Reports the loss, the new cluster ID and token, where the old data is, and what to do next.
 include "restore-v3/outputs" {}
-
-# Names that only extensions read. The restore does not use them.
-include "restore-v3/aliases" {}

@@ -3,12 +3,10 @@ package playbooks_test
 import (
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 )
 
-// TestRestoreCanBeReadInOrder holds that no fragments of restore-v3 use each other's names in a circle, and that a
-// reader can skip the aliases.
+// TestRestoreCanBeReadInOrder holds that no fragments of restore-v3 use each other's names in a circle.
 func TestRestoreCanBeReadInOrder(t *testing.T) {
 	const main = "restore-v3"
 	books := shippedByName(t)
@@ -28,9 +26,6 @@ func TestRestoreCanBeReadInOrder(t *testing.T) {
 			home := homes[name]
 			if home == "" || home == file || home == main {
 				continue
-			}
-			if strings.HasSuffix(home, "/aliases") {
-				t.Errorf("%s uses %s, which is only for extensions", file, name)
 			}
 			needs[file] = append(needs[file], home)
 		}

@@ -317,11 +317,3 @@ output "next" {
   ))
   description = "What clients need before the next pass."
 }
-
-# For extensions.
-locals {
-  first  = local.turn.first
-  last   = local.turn.last
-  passes = local.turn.passes
-  done   = local.turn.done
-}

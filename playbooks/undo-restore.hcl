@@ -195,7 +195,7 @@ output "cluster_id" {
 
 output "token" {
   value       = task.found.token
-  description = "The token of the old cluster; empty if an earlier release has made the restore."
+  description = "The token of the old cluster; empty if the restore point does not record it."
 }
 
 output "inventory_members" { value = local.goes_back ? cluster.members[*].name : null }

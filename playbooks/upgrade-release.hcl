@@ -100,8 +100,3 @@ output "version" {
   value       = task.after.version
   description = "The cluster version."
 }
-
-# For extensions.
-locals {
-  minor = "${version_minor(var.to)}."
-}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -15,63 +14,53 @@ import (
 	"github.com/etcdplay/etcdplay/playbooks"
 )
 
-// TestCopiesOfReleases loads each released playbook as the only file of a site. If it fails after a change of a
-// fragment, see "Fragments and copies" in docs/developers/architecture.md.
-func TestCopiesOfReleases(t *testing.T) {
+// unfitCopies are the playbooks of the latest release whose copies do not load with today's fragments. The changelog
+// has to name each of them.
+var unfitCopies = []string{"bootstrap.hcl", "enable-tls.hcl", "restore-v3.hcl"}
+
+// TestCopiesOfRelease loads each playbook of the latest release as the only file of a site. A copy either keeps all its
+// steps, or is refused with advice. See "Fragments and copies" in docs/developers/architecture.md.
+func TestCopiesOfRelease(t *testing.T) {
 	t.Parallel()
-	for _, commit := range released.Commits {
-		t.Run(commit[:8], func(t *testing.T) {
-			t.Parallel()
-			old := released.Playbooks(t, commit)
-			names, err := fs.Glob(old, "*.hcl")
-			if len(names) == 0 {
-				t.Fatalf("no playbooks: %v", err)
-			}
-			caches := map[fs.FS]*syntax.Cache{old: {}, playbooks.FS: {}}
-			for _, name := range names {
-				text, err := fs.ReadFile(old, name)
-				if err != nil {
-					t.Fatal(err)
-				}
-				load := func(shipped fs.FS, added string) *hcl.Playbook {
-					return loadCopy(t, name, string(text)+added, hcl.Options{Shipped: shipped, Cache: caches[shipped]})
-				}
-				now := load(playbooks.FS, "")
-				if len(now.File.Includes()) == 0 {
-					continue
-				}
-				then := load(old, "")
-				checkNothingIsLost(t, then, now)
-				if edit := declareLaterLocals(then, now); edit != "" {
-					checkNothingIsLost(t, then, load(playbooks.FS, edit))
-				}
-			}
-		})
+	old := released.Files(t, "playbooks")
+	for _, file := range listPlaybooks(t, old) {
+		then := loadShipped(t, old, file)
+		if _, errs := loadCopy(file, then.File.Source, old); len(errs) > 0 {
+			t.Errorf("an interrupted run of a copy of %s does not load with the fragments that it has stored: %v", file, errs)
+		}
+		now, errs := loadCopy(file, then.File.Source, playbooks.FS)
+		remedy := "show --resolved " + strings.TrimSuffix(file, ".hcl") + "`"
+		switch isUnfit := slices.Contains(unfitCopies, file); {
+		case isUnfit != (len(errs) > 0):
+			t.Errorf("a copy of %s is in unfitCopies: %t; got the errors %v", file, isUnfit, errs)
+		case !isUnfit:
+			checkNothingIsLost(t, then, now)
+		case !strings.Contains(errs[0].Detail, remedy):
+			t.Errorf("a copy of %s: got %q, want %q", file, errs[0].Detail, remedy)
+		}
 	}
 }
 
-func loadCopy(t *testing.T, name, text string, o hcl.Options) *hcl.Playbook {
-	t.Helper()
-	o.Types = generatedTypes
-	o.ReadFile = fstest.MapFS{name: {Data: []byte(text)}}.ReadFile
-	p, found := hcl.Load(name, o)
-	for _, d := range found {
-		if d.Severity == engine.Error {
-			t.Fatalf("%s: %s: %s", name, d.Summary, d.Detail)
+// TestResolvedCopiesOfRelease holds that the copies which the manual advises do not depend on today's fragments.
+func TestResolvedCopiesOfRelease(t *testing.T) {
+	t.Parallel()
+	old := released.Files(t, "playbooks")
+	for _, file := range listPlaybooks(t, old) {
+		then := loadShipped(t, old, file)
+		text, _, _ := then.Resolve() // a text with mistakes does not load
+		if now, errs := loadCopy(file, text, playbooks.FS); len(errs) > 0 {
+			t.Errorf("a resolved copy of %s: %v", file, errs)
+		} else {
+			checkNothingIsLost(t, then, now)
 		}
 	}
-	return p
 }
 
-// declareLaterLocals returns the edit of a site that has happened to choose the names of later releases.
-func declareLaterLocals(then, now *hcl.Playbook) string {
-	var edit strings.Builder
-	for _, l := range now.Playbook.Playbook.Locals {
-		if then.Local(l.Name) == nil {
-			fmt.Fprintf(&edit, "locals { %s = \"ours\" }\n", l.Name)
-		}
-	}
-	return edit.String()
+// loadCopy returns a playbook that has no other file beside it, and its errors.
+func loadCopy(file string, text []byte, shipped fs.FS) (*hcl.Playbook, engine.Diagnostics) {
+	own := fstest.MapFS{file: {Data: text}}
+	p, found := hcl.Load(file, hcl.Options{Types: generatedTypes, ReadFile: own.ReadFile, Shipped: shipped})
+	return p, slices.DeleteFunc(found, func(d engine.Diagnostic) bool { return d.Severity != engine.Error })
 }
 
 // checkNothingIsLost requires the variables, outputs and tasks of the release, the tasks in the same order.

@@ -111,13 +111,13 @@ const (
 
 // Called playbooks, and fragments.
 const (
-	CallCycle        Code = "EP1701"
-	CallDepth        Code = "EP1702"
-	CallUnknown      Code = "EP1703"
-	CallMissing      Code = "EP1704"
-	CallUnreadable   Code = "EP1705"
-	BadFragment      Code = "EP1706"
-	EarlierFragments Code = "EP1707"
+	CallCycle      Code = "EP1701"
+	CallDepth      Code = "EP1702"
+	CallUnknown    Code = "EP1703"
+	CallMissing    Code = "EP1704"
+	CallUnreadable Code = "EP1705"
+	BadFragment    Code = "EP1706"
+	// EP1707 must not be used again.
 )
 
 // Site playbooks.
@@ -282,7 +282,6 @@ func playbookCodes() []Entry {
 		{CallMissing, "a call does not give a value to a required variable", "add it to with"},
 		{CallUnreadable, "a called playbook cannot be read", "check the path in source"},
 		{BadFragment, "a fragment cannot be read, or is included twice", "check the name in include, and the fragments directory next to the playbook"},
-		{EarlierFragments, "a playbook gets the shipped fragments of an earlier release", "extend the shipped playbook, copy it again, or use the output of show --resolved"},
 
 		{BaseUnreadable, "the playbook that a site playbook extends cannot be read", "check the path in extends"},
 		{BaseVersion, "the base has another version than the site playbook was written for", "compare the two, then change the version in extends"},

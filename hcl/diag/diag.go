@@ -180,5 +180,5 @@ func DidYouMean(word string, candidates []string) string {
 // IsRepeatedInPlan reports whether a warning about a playbook's text is also among the notes of its plans, because
 // whoever confirms or approves a plan has to know it.
 func IsRepeatedInPlan(d engine.Diagnostic) bool {
-	return d.Code == string(RunsLocally) || d.Code == string(EarlierFragments)
+	return d.Code == string(RunsLocally)
 }

@@ -48,9 +48,6 @@ func NewNames() *Names {
 	}
 	// The files are a part of the program, so none is missing.
 	_ = fs.WalkDir(playbooks.FS, ".", func(name string, e fs.DirEntry, err error) error {
-		if name == "interface" {
-			return fs.SkipDir // its files are named like hosts, such as backup-1
-		}
 		if err != nil || e.IsDir() {
 			return err
 		}

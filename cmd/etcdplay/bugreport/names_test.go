@@ -59,12 +59,3 @@ func TestNamesOfSettingsStay(t *testing.T) {
 		t.Errorf("got %s, want %s", got, settings)
 	}
 }
-
-// The program contains the file interface/backup-1.txt.
-func TestHostNamedLikeAnInterfaceIsReplaced(t *testing.T) {
-	n := NewNames()
-	n.Add(Host, "backup-1")
-	if got := n.Replace("backup-1"); got != "host-1" {
-		t.Errorf("got %s, want host-1", got)
-	}
-}

@@ -1,28 +1,15 @@
 # For a site that writes the whole file on each host: override content of one of these.
 task "systemd_dropin" "existing" {
-  when  = cluster.layout != "debian"
-  name  = cluster.dropin
-  state = "present"
-  content = !local.writes_whole_files ? null : templatefile("templates/etcd-member.conf.tmpl", {
-    name                  = target.member.name
-    member                = local.members[target.name]
-    initial_cluster       = local.initial_cluster
-    initial_cluster_state = "existing"
-    token                 = local.token
-  })
+  when    = cluster.layout != "debian"
+  name    = cluster.dropin
+  state   = "present"
+  content = null
 }
 
 task "file" "existing_variables" {
-  when = cluster.layout == "debian"
-  path = cluster.env_file
-  content = !local.writes_whole_files ? null : templatefile("templates/etcd.default.tmpl", {
-    name                  = target.member.name
-    member                = local.members[target.name]
-    data_dir              = cluster.data_dir
-    initial_cluster       = local.initial_cluster
-    initial_cluster_state = "existing"
-    token                 = local.token
-  })
+  when    = cluster.layout == "debian"
+  path    = cluster.env_file
+  content = null
 }
 
 locals {

@@ -25,14 +25,18 @@ variable "like" {
   description = "Names of the hosts whose settings a new host can get. Default: the inventory's members."
 }
 
+# For extensions.
 locals {
-  linked_log = var.linked_log != null ? var.linked_log : task.settings.log_linked ? task.settings.wal_dir : ""
-
   # In quarantine, the member uses another port at the same address.
   quarantine = {
     client_urls        = [url_with_port(var.new.member.client_urls[0], coalesce(var.quarantine_port, 0))]
     listen_client_urls = [url_with_port(var.new.member.listen_client_urls[0], coalesce(var.quarantine_port, 0))]
   }
+}
+
+locals {
+  linked_log = var.linked_log != null ? var.linked_log : task.settings.log_linked ? task.settings.wal_dir : ""
+
   member = var.quarantine_port == null ? var.new.member : merge(var.new.member, local.quarantine)
   further_settings = merge(
     var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] },

@@ -1,10 +1,8 @@
 # A healthy member that is replaced on another host stays until the new one votes.
 locals {
-  # The tasks of a site may rely on the order of the phases.
   choices = [
     local.reused ? "the host is the same" : "",
     var.add_first == false ? "add_first is false" : "",
-    var.add_first == null && run.extended ? "a site playbook has changed the tasks, and add_first is not set" : "",
   ]
   obstacles            = etcd::why_remove_first(task.before_health, local.old.name, local.target.member.name)
   against_adding_first = concat(compact(local.choices), local.obstacles)

@@ -33,14 +33,3 @@ locals {
   ]
   staying_hosts = [for m in task.before_health.members : m.host if m.host != "" && m.host != var.failed.name]
 }
-
-# For extensions.
-locals {
-  minors        = [for v in local.other_versions : tonumber(split(".", v)[1]) if v != ""]
-  releases      = distinct([for v in task.before_health.versions : version_minor(v)])
-  staying       = [for m in task.before_health.members : m if m.serves && m.id != local.old.id]
-  must_serve    = concat(local.staying[*].id, [task.add.id])
-  witnesses     = [for m in local.staying : m.id if !m.learner && !contains(task.before_health.lacking, m.name)]
-  old_witnesses = length([for id in local.witnesses : id if id != task.add.id])
-  must_agree    = local.old_witnesses == 0 && local.adds_first ? 1 : floor(local.old_witnesses / 2) + 2
-}

@@ -7,9 +7,7 @@ locals {
   tested_with = local.from.is_fetched && task.fetch.sha256 == local.offered.sha256 ? task.fetch.tested_with : ""
   was_tested  = length(local.releases) == 1 && contains(local.releases, local.tested_with)
 
-  # An extension may read the results of the test.
   always_tested = (
-    run.is_extension ? "a site playbook extends this one" :
     local.from.moment != null ? "it was chosen with the variable at" :
     !coalesce(local.offered.hashed, true) ? "it has no checksum" : ""
   )

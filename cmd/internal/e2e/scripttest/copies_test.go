@@ -11,23 +11,18 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/released"
 )
 
-// TestCopies runs the playbooks of the guide as a site has copied them from the last two releases.
+// TestCopies runs the playbooks of the guide as a site has copied them from the latest release.
 func TestCopies(t *testing.T) {
 	t.Parallel()
-	for _, commit := range released.Commits[len(released.Commits)-2:] {
-		t.Run(commit[:8], func(t *testing.T) {
-			t.Parallel()
-			old := released.Playbooks(t, commit)
-			p := scriptParams(t)
-			p.Dir = filepath.Join("testdata", "copies")
-			p.Cmds["copy-released"] = func(ts *testscript.TestScript, _ bool, names []string) {
-				for _, name := range names {
-					text, err := fs.ReadFile(old, name)
-					ts.Check(err)
-					ts.Check(os.WriteFile(ts.MkAbs("our-"+name), text, 0o600))
-				}
-			}
-			runScripts(t, p)
-		})
+	old := released.Files(t, "playbooks")
+	p := scriptParams(t)
+	p.Dir = filepath.Join("testdata", "copies")
+	p.Cmds["copy-released"] = func(ts *testscript.TestScript, _ bool, names []string) {
+		for _, name := range names {
+			text, err := fs.ReadFile(old, name)
+			ts.Check(err)
+			ts.Check(os.WriteFile(ts.MkAbs("our-"+name), text, 0o600))
+		}
 	}
+	runScripts(t, p)
 }

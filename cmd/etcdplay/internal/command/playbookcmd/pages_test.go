@@ -75,7 +75,7 @@ func TestPlaybooksPage(t *testing.T) {
 			}
 		}
 	}
-	b.WriteString("\n## Templates\n\nPlaybooks that write a member's whole configuration take it from these:\n\n")
+	b.WriteString("\n## Templates\n\nEach of these has a member's whole configuration. Use them as the basis of your own templates:\n\n")
 	templates, _ := fs.Glob(playbooks.FS, "templates/*") // the pattern is well formed
 	for _, name := range templates {
 		b.WriteString("    etcdplay show " + name + "\n")
@@ -123,7 +123,6 @@ func TestIndexPage(t *testing.T) {
 |---|---|
 | [fragments](fragments) | tasks and variables that playbooks include |
 | [templates](templates) | configuration files that playbooks write |
-| [interface](interface) | the names that extensions can rely on |
 | [site-example](site-example) | a site's own inventory, playbooks and tests |
 `)
 	holdPage(t, "playbooks/README.md", b.String())

@@ -36,7 +36,7 @@ of a shipped playbook that an extension can rely on.`,
 		Args:              console.Takes(1, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if kind, text := readPart(args[0]); kind != "" {
+			if kind, text := readPart(ui.Site, args[0]); kind != "" {
 				ui.PrintFile(string(text), render.Record{Message: args[0], Type: kind, Data: map[string]any{"text": string(text)}})
 				return nil
 			}
@@ -83,12 +83,12 @@ func printResolvedWithErrors(ui *console.Console, ref string) {
 }
 
 // readPart returns the template, interface or fragment that ref names; kind is "" if it names none of them.
-func readPart(ref string) (kind string, text []byte) {
+func readPart(s site.Site, ref string) (kind string, text []byte) {
 	name := strings.TrimPrefix(strings.TrimPrefix(ref, "etcdplay:"), site.ShippedDir)
 	if text, err := fs.ReadFile(playbooks.FS, name); err == nil && strings.HasPrefix(name, "templates/") {
 		return "template", text
 	}
-	if text := readInterface(name); text != nil {
+	if text := readInterface(s, name); text != nil {
 		return "interface", text
 	}
 	text, err := site.ReadFile(ref)
@@ -102,16 +102,12 @@ func readPart(ref string) (kind string, text []byte) {
 	return "", nil
 }
 
-// readInterface returns the sorted list of promised names for a ref such as "interface/scale", or nil for any other ref.
-func readInterface(ref string) []byte {
+// readInterface returns the promised names for a ref such as "interface/scale", or nil for any other ref.
+func readInterface(s site.Site, ref string) []byte {
 	name, isInterface := strings.CutPrefix(ref, "interface/")
 	if !isInterface || !slices.Contains(site.ListShippedNames(), name) {
 		return nil
 	}
-	versions, _ := fs.Glob(playbooks.FS, ref+"-[0-9].txt") // the pattern is well formed
-	if len(versions) == 0 {
-		return nil
-	}
-	text, _ := fs.ReadFile(playbooks.FS, slices.Max(versions)) // it was just listed
-	return bytes.Join(slices.SortedFunc(bytes.Lines(text), bytes.Compare), nil)
+	pb, _ := hcl.Load(name+".hcl", hcl.Options{Types: s.Types(), ReadFile: playbooks.FS.ReadFile}) // shipped playbooks are valid
+	return []byte(strings.Join(pb.ListPromisedNames(), "\n") + "\n")
 }

@@ -175,7 +175,7 @@ func TestCopyOfShippedFileIsRestored(t *testing.T) {
 
 func TestDiagnostics(t *testing.T) {
 	e := startEditor(t, "fragments/bad.hcl", "locals { a = var.none }\n")
-	renamed := strings.NewReplacer("local.others", "local.rest", "others        =", "rest =").Replace(readShipped(t, "replace-member.hcl"))
+	renamed := strings.NewReplacer("local.others", "local.rest", "others    =", "rest =").Replace(readShipped(t, "replace-member.hcl"))
 	for text, want := range map[string]string{
 		inTask(`state = "stopped"`):                                     "",
 		inTask("state = \"stopped\"\n  unti = \"a\""):                   "unti",

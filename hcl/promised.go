@@ -1,8 +1,9 @@
 package hcl
 
 import (
-	"io/fs"
+	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -14,18 +15,56 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
+// ListPromisedNames returns what extensions and callers of a valid playbook can rely on, as sorted lines:
+//
+//	local NAME
+//	open NAME           the task is not locked
+//	output NAME
+//	phase NAME
+//	task NAME TYPE
+//	variable NAME TYPE
+func (p *Playbook) ListPromisedNames() (lines []string) {
+	for _, v := range p.Variables() {
+		lines = append(lines, fmt.Sprintf("variable %s %s", v.Name, v.Type))
+	}
+	for _, phase := range p.Phases {
+		if phase.Name != "" {
+			lines = append(lines, "phase "+phase.Name)
+		}
+	}
+	for _, t := range p.Tasks {
+		lines = append(lines, fmt.Sprintf("task %s %s", t.Name, t.Task.Type))
+		if !t.Locked {
+			lines = append(lines, "open "+t.Name)
+		}
+	}
+	for name := range p.Outputs {
+		lines = append(lines, "output "+name)
+	}
+	for _, l := range p.Locals {
+		if l.IsForExtensions() {
+			lines = append(lines, "local "+l.Name)
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
 // warnOfInternalLocals warns wherever an extension reads a local that its shipped base does not promise.
-func (s *loader) warnOfInternalLocals(p *syntax.Playbook) (found engine.Diagnostics) {
+func warnOfInternalLocals(p *syntax.Playbook) (found engine.Diagnostics) {
 	var siteFiles []*syntax.File
 	base := p
 	for ; base.Base != nil; base = base.Base {
 		siteFiles = append(siteFiles, base.File.WithFragments()...)
 	}
-	if base == p || !isShipped(base.File.Name) || s.shipped == nil {
+	if !isShipped(base.File.Name) {
 		return nil
 	}
+	isInternal := map[string]bool{}
+	for _, l := range base.Locals {
+		isInternal[l.Name] = !l.IsForExtensions()
+	}
 	list := "interface/" + strings.TrimSuffix(path.Base(base.File.Name), ".hcl")
-	isInternal := s.findInternalLocals(base, list)
 	for _, f := range siteFiles {
 		for _, r := range listBodyReferences(f.Body) {
 			if r.Root != "local" || !isInternal[r.Name] {
@@ -38,21 +77,6 @@ func (s *loader) warnOfInternalLocals(p *syntax.Playbook) (found engine.Diagnost
 		}
 	}
 	return found
-}
-
-// findInternalLocals says for each local of a shipped playbook whether the list of its promised names omits it.
-func (s *loader) findInternalLocals(shipped *syntax.Playbook, list string) map[string]bool {
-	major, _, _ := strings.Cut(shipped.Header.Version, ".")
-	promised, err := fs.ReadFile(s.shipped, list+"-"+major+".txt")
-	if err != nil {
-		return nil // Options.Shipped need not have the lists
-	}
-	isInternal := map[string]bool{}
-	for _, l := range shipped.Locals {
-		written := l.Expr.NameRange.SliceBytes(l.Expr.File.Source) // l.Name is base_NAME if the site hides the local
-		isInternal[l.Name] = !strings.Contains("\n"+string(promised), "\nlocal "+string(written)+" ")
-	}
-	return isInternal
 }
 
 // listBodyReferences returns the references in a body and in its blocks, in no particular order.

@@ -3,28 +3,77 @@ package main
 import (
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/dev/released"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks"
 )
 
-// TestExtensionOfReleasedNames generates an extension from each list in playbooks/interface, and a
-// caller of that. Together they use every name that the playbook ever had.
-func TestExtensionOfReleasedNames(t *testing.T) {
-	eachInterface(t, func(t *testing.T, head string, lines [][]string) {
-		base := loadGenerated(t, head)
+// TestReleasedPlaybookNames holds that each playbook of the latest release still has the names that it had, and can be
+// called with the same variables.
+func TestReleasedPlaybookNames(t *testing.T) {
+	t.Parallel()
+	old := released.Files(t, "playbooks")
+	for _, file := range listPlaybooks(t, old) {
+		then, now := loadShipped(t, old, file), loadShipped(t, playbooks.FS, file)
+		names := now.ListPromisedNames()
+		for _, line := range then.ListPromisedNames() {
+			isLocal := strings.HasPrefix(line, "local ") // only the manual promises one: see TestReleasedManual
+			if !isLocal && !slices.Contains(names, line) {
+				t.Errorf("%s has lost %q", file, line)
+			}
+		}
+		for _, v := range now.Variables() {
+			before := then.Variable(v.Name)
+			wasRequired := before != nil && before.Default == cty.NilVal
+			if v.Default == cty.NilVal && !wasRequired {
+				t.Errorf("%s: the variable %s needs a default, because callers do not pass it", file, v.Name)
+			}
+		}
+	}
+}
+
+// TestPromisedLocals holds that the locals marked for extensions are those that the manual names.
+func TestPromisedLocals(t *testing.T) {
+	t.Parallel()
+	var marked, written []string
+	for _, file := range listPlaybooks(t, playbooks.FS) {
+		for _, line := range loadShipped(t, playbooks.FS, file).ListPromisedNames() {
+			if name, isLocal := strings.CutPrefix(line, "local "); isLocal {
+				marked = append(marked, file+" "+name)
+			}
+		}
+	}
+	row := regexp.MustCompile("(?m)^\\| `([a-z0-9-]+)` \\| `local\\.(\\w+)` ")
+	for _, m := range row.FindAllStringSubmatch(readPage(t, "docs/reference/language.md"), -1) {
+		written = append(written, m[1]+".hcl "+m[2])
+	}
+	slices.Sort(marked)
+	slices.Sort(written)
+	if !slices.Equal(marked, written) {
+		t.Errorf("the playbooks mark %q, but language.md names %q", marked, written)
+	}
+}
+
+// TestExtensionUsesEveryName generates an extension of each shipped playbook, and a caller of that. Together they use
+// every promised name.
+func TestExtensionUsesEveryName(t *testing.T) {
+	eachShipped(t, func(t *testing.T, head string) {
 		var site, caller, with strings.Builder
-		for i, w := range lines {
+		for i, line := range loadGenerated(t, head).ListPromisedNames() {
+			w := strings.Fields(line)
 			name := w[1]
+			if strings.HasPrefix(name, "base_") {
+				t.Errorf("%s: base_ is the prefix of names that a site hides", line)
+			}
 			switch w[0] {
 			case "variable":
 				fmt.Fprint(&site, siteOutput(i, "var."+name))
@@ -39,25 +88,10 @@ func TestExtensionOfReleasedNames(t *testing.T) {
 			case "open":
 				fmt.Fprintf(&site, "override %q {\ndescription = \"Ours.\"\n}\n", name)
 			case "local":
-				place := "before = task." + base.Tasks[0].Name
-				if len(w) > 3 {
-					place = "after = task." + w[4]
-				}
-				fmt.Fprint(&site, siteTask(fmt.Sprint("site_", i), place, "local."+name))
-				if w[2] != "any" {
-					fmt.Fprint(&site, siteOutput(i, "local."+name))
-				}
+				fmt.Fprint(&site, siteOutput(i, "local."+name))
 			}
 		}
-		extension := loadGenerated(t, head+site.String())
-		for i, w := range lines {
-			if w[0] != "local" || w[2] == "any" {
-				continue
-			}
-			if got := kindOf(extension.Outputs[fmt.Sprint("site_", i)].Type()); got != w[2] && got != "any" {
-				t.Errorf("local.%s is a %s, and was released as a %s", w[1], got, w[2])
-			}
-		}
+		loadGenerated(t, head+site.String())
 		fmt.Fprintf(&caller, "task \"playbook\" \"call\" {\nsource = \"1.hcl\"\nwith = {\n%s}\n}\n", &with)
 		loadGenerated(t, "playbook \"caller\" {\nlanguage = 1\n}\n"+caller.String(), head)
 	})
@@ -66,7 +100,7 @@ func TestExtensionOfReleasedNames(t *testing.T) {
 // TestExtensionHidesEveryName declares all names of a shipped playbook in an extension, as if they had been
 // added later. The site's have other types and come last, so a shipped expression that reads one is an error.
 func TestExtensionHidesEveryName(t *testing.T) {
-	eachInterface(t, func(t *testing.T, head string, _ [][]string) {
+	eachShipped(t, func(t *testing.T, head string) {
 		base := loadGenerated(t, head)
 		site := head
 		for _, v := range base.Variables() {
@@ -75,6 +109,9 @@ func TestExtensionHidesEveryName(t *testing.T) {
 			}
 		}
 		for _, l := range base.Locals {
+			if strings.HasPrefix(l.Name, "base_") {
+				t.Errorf("local %s: base_ is the prefix of names that a site hides", l.Name)
+			}
 			site += fmt.Sprintf("locals {\n%s = { ours = true }\n}\n", l.Name)
 		}
 		for name := range base.Outputs {
@@ -98,33 +135,39 @@ func TestExtensionHidesEveryName(t *testing.T) {
 	})
 }
 
-// eachInterface runs test with the playbook block of an extension, and the words of each line of the list.
-// It goes by the lists, so that a playbook that is gone fails.
-func eachInterface(t *testing.T, test func(t *testing.T, head string, lines [][]string)) {
-	lists, err := filepath.Glob("../../playbooks/interface/*.txt")
-	if len(lists) == 0 {
-		t.Fatalf("no lists: %v", err)
-	}
-	for _, list := range lists {
-		name := strings.TrimSuffix(filepath.Base(list), ".txt")
+// eachShipped runs test with the playbook block of an extension of each shipped playbook.
+func eachShipped(t *testing.T, test func(t *testing.T, head string)) {
+	for _, file := range listPlaybooks(t, playbooks.FS) {
+		name := strings.TrimSuffix(file, ".hcl")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			src, err := os.ReadFile(list)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var lines [][]string
-			for line := range strings.Lines(string(src)) {
-				lines = append(lines, strings.Fields(line))
-			}
-			dash := strings.LastIndex(name, "-")
-			test(t, extensionHead(name[:dash], name[dash+1:]), lines)
+			test(t, extensionOf(name))
 		})
 	}
 }
 
-func extensionHead(name, major string) string {
-	return fmt.Sprintf("playbook \"site\" {\nlanguage = 1\nextends %q {\nversion = \"~> %s.0\"\n}\n}\n", name, major)
+func listPlaybooks(t *testing.T, shipped fs.FS) []string {
+	t.Helper()
+	files, err := fs.Glob(shipped, "*.hcl")
+	if len(files) == 0 {
+		t.Fatalf("no playbooks: %v", err)
+	}
+	return files
+}
+
+// loadShipped loads a playbook with the files that were shipped with it, as a resumed run does.
+func loadShipped(t *testing.T, shipped fs.FS, file string) *hcl.Playbook {
+	t.Helper()
+	read := func(name string) ([]byte, error) { return fs.ReadFile(shipped, name) }
+	p, found := hcl.Load(file, hcl.Options{Types: generatedTypes, ReadFile: read})
+	if len(found) > 0 {
+		t.Fatalf("%s: %v", file, found)
+	}
+	return p
+}
+
+func extensionOf(name string) string {
+	return fmt.Sprintf("playbook \"site\" {\nlanguage = 1\nextends %q {\nversion = \"~> 1.0\"\n}\n}\n", name)
 }
 
 func siteTask(name, place, reads string) string {

@@ -18,13 +18,13 @@ func TestInternalLocals(t *testing.T) {
   version  = "1.0.0"
 }
 include "helpers" {}
+# For extensions.
 locals { size_after = local.size + 1 }
 task "etcd_members" "before" {}
 `)
 	shipped := fstest.MapFS{
 		"job.hcl":               base,
 		"fragments/helpers.hcl": file("locals { size = 1 }\n"),
-		"interface/job-1.txt":   file("local size_after number\n"),
 	}
 	for name, c := range map[string]struct {
 		extends, body string
