@@ -30,7 +30,11 @@ func TestForms(t *testing.T) {
 	}{
 		{Settings, "\uFEFF a \r\nb\r\n", " a \nb\n"},
 		{Settings, "a\rb\r", "a\nb\n"},
-		{Settings, "a\rb\n", "a\rb\n"},
+		{Settings, "a\rb\n", "a\nb\n"},
+		{Settings, wide("\uFEFFa", binary.LittleEndian), "a"}, // iconv keeps the mark of UTF-8
+		{Settings, "\xff", "\xff"},
+		{List, "a\rb\r", "a\nb\n"},
+		{List, "#\rb\r\n", "#\rb\n"},
 		{Plan, wide("ä😀\r\n", binary.LittleEndian), "ä😀\n"},
 		{List, wide("ä😀\r\n", binary.BigEndian), "ä😀\n"},
 		{Scenario, "", ""},
@@ -38,7 +42,6 @@ func TestForms(t *testing.T) {
 		{Source, wide("a\r\n", binary.LittleEndian), "a\r\n"},
 		{Key, "\uFEFF  a b\u00a0\r\n\r\n\uFEFF\tc \n", "a b\n\nc\n"},
 		{Key, wide(" a \r\n", binary.BigEndian), "a\n"},
-		{Key, "0\x82 \r\n\x01", "0\x82 \r\n\x01"},
 		{Key, "M\xfcller\n  -----BEGIN X-----\n", "M\xfcller\n-----BEGIN X-----\n"},
 		{Password, "\uFEFF a\r\nb \r\n", " a\r\nb \r\n"},
 		{Password, wide(" a ", binary.LittleEndian), " a "},

@@ -2,10 +2,10 @@ package input
 
 import (
 	"bytes"
-	"encoding/binary"
+	"strings"
 	"unicode"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	encoding "golang.org/x/text/encoding/unicode"
 )
 
 const byteOrderMark = '\uFEFF'
@@ -15,44 +15,34 @@ func Decode(raw []byte) []byte {
 	return bytes.TrimPrefix(fromUTF16(raw), []byte(string(byteOrderMark)))
 }
 
+// fromUTF16 returns what has no byte order mark of UTF-16 as it is. The mark gives the byte order.
 func fromUTF16(raw []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(raw, []byte{0xFF, 0xFE}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(raw, []byte{0xFE, 0xFF}):
-		order = binary.BigEndian
-	default:
+	text, noMark := encoding.UTF16(encoding.LittleEndian, encoding.ExpectBOM).NewDecoder().Bytes(raw)
+	if noMark != nil {
 		return raw
 	}
-	units := make([]uint16, 0, len(raw)/2)
-	for rest := raw[2:]; len(rest) >= 2; rest = rest[2:] {
-		units = append(units, order.Uint16(rest))
-	}
-	return []byte(string(utf16.Decode(units)))
+	return text
 }
 
-// Text is Decode with \n at the end of each line. A \r alone ends a line only in a text without any \n,
-// as old Macs wrote it.
-func Text(raw []byte) []byte {
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// Text is Decode with \n at the end of each line.
+func Text(raw []byte) []byte { return []byte(lineEnds.Replace(string(Decode(raw)))) }
+
+// listText is Text for files that say whom to trust. OpenSSH ends their lines only at \n. So a \r within such a line stays,
+// or the rest of a comment could become a trusted key.
+func listText(raw []byte) []byte {
 	text := Decode(raw)
-	switch {
-	case bytes.IndexByte(text, '\r') < 0:
-		return text
-	case bytes.IndexByte(text, '\n') < 0:
-		return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	if bytes.Contains(text, []byte("\n")) {
+		return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 	}
-	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	return Text(text)
 }
 
 // TrimLines is Text without spaces around the lines, which copies from YAML or mail have, and without
-// the byte order marks of files that were joined. What is not text, such as DER, stays as it is.
+// the byte order marks of files that were joined.
 func TrimLines(raw []byte) []byte {
-	text := Decode(raw)
-	if bytes.IndexByte(text, 0) >= 0 || !utf8.Valid(text) && !bytes.Contains(text, []byte("-----BEGIN ")) {
-		return text
-	}
-	lines := bytes.Split(bytes.ReplaceAll(Text(text), []byte("\r"), []byte("\n")), []byte("\n"))
+	lines := bytes.Split(Text(raw), []byte("\n"))
 	for i, line := range lines {
 		lines[i] = bytes.TrimFunc(line, func(r rune) bool { return unicode.IsSpace(r) || r == byteOrderMark })
 	}

@@ -52,7 +52,6 @@ func ParseChain(text []byte) (all Chain, err error) {
 // describeNonPEM says what a file contains instead of the expected PEM block, and the remedy; "" if that is not known.
 func describeNonPEM(text []byte) string {
 	block, _ := pem.Decode(text)
-	_, notDER := x509.ParseCertificate(text)
 	switch {
 	case len(bytes.TrimSpace(text)) == 0:
 		return ": it is empty"
@@ -68,10 +67,9 @@ func describeNonPEM(text []byte) string {
 		return ": it is on one line; restore its line breaks, which a copy through JSON or a variable may have lost"
 	case bytes.Contains(text, []byte("-----BEGIN ")):
 		return ": the text between -----BEGIN and -----END is damaged; copy the whole file again"
-	case notDER == nil:
-		return ": it contains a certificate in DER format; convert it with openssl x509 -inform DER"
 	case bytes.IndexByte(text, 0) >= 0:
-		return ": it is a binary file, or UTF-16 without a byte order mark; save it as PEM, in UTF-8"
+		return ": it is a binary file, such as DER, or UTF-16 without a byte order mark; save it as PEM, in UTF-8. " +
+			"For DER, use openssl x509 -inform DER for a certificate, or openssl pkey -inform DER for a key"
 	}
 	return ""
 }

@@ -11,12 +11,10 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
-
-// byteOrderMark begins a file that some editors have saved as UTF-8.
-var byteOrderMark = []byte("\xef\xbb\xbf")
 
 // OfRun returns the plan that a run has kept; nil if an older version of etcdplay began it.
 func OfRun(r *runs.Record) (*File, error) {
@@ -32,13 +30,13 @@ func OfRun(r *runs.Record) (*File, error) {
 
 // IsPlan reports whether a file is meant to be a plan, and not a playbook.
 func IsPlan(data []byte) bool {
-	text := bytes.TrimSpace(bytes.TrimPrefix(data, byteOrderMark))
+	text := bytes.TrimSpace(input.Decode(data))
 	return bytes.HasPrefix(text, []byte("{")) || bytes.Contains(text[:min(len(text), 64)], []byte(`"etcdplay_plan"`))
 }
 
 // Read reads a document and checks its hash. The error wraps runs.ErrInput.
 func Read(data []byte) (*File, error) {
-	f, err := read(bytes.TrimPrefix(data, byteOrderMark))
+	f, err := read(input.Decode(data))
 	if err != nil {
 		return nil, engine.Tag(err, runs.ErrInput)
 	}

@@ -24,9 +24,7 @@ type source struct {
 func newSource(file string, src []byte) *source {
 	s := &source{file: file, raw: src, text: strings.TrimPrefix(string(src), "\ufeff")}
 	s.markSize = len(src) - len(s.text)
-	if !strings.Contains(s.text, "\n") { // the line ends of old Macs
-		s.text = strings.ReplaceAll(s.text, "\r", "\n")
-	}
+	s.text = strings.NewReplacer("\r\n", "\r\n", "\r", "\n").Replace(s.text) // offsets stay the same
 	s.lines = []int{0}
 	for i := range len(s.text) {
 		if s.text[i] == '\n' {

@@ -5,33 +5,20 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/transform"
 )
 
-// EncodingProblem says why a text is not UTF-8, or returns "". The text of the problem
-// follows the name of the file: "is UTF-16. Save it as UTF-8."
+// EncodingProblem says why a text is not UTF-8, or returns "". The text of the problem follows the name of the file.
 func EncodingProblem(src []byte) string {
-	switch {
-	case bytes.HasPrefix(src, []byte{0xff, 0xfe}), bytes.HasPrefix(src, []byte{0xfe, 0xff}), alternatesWithNUL(src):
-		return "is UTF-16. Save it as UTF-8."
-	case bytes.IndexByte(src, 0) >= 0:
-		return fmt.Sprintf("has a NUL byte at offset %d, so it is not a text file.", bytes.IndexByte(src, 0))
-	case utf8.Valid(src):
-		return ""
+	if at := bytes.IndexByte(src, 0); at >= 0 {
+		return fmt.Sprintf("has a NUL byte at offset %d, as binary files and UTF-16 do. Save it as UTF-8.", at)
 	}
-	at := 0
-	for at < len(src) {
-		r, n := utf8.DecodeRune(src[at:])
-		if r == utf8.RuneError && n == 1 {
-			break
-		}
-		at += n
+	if _, at, err := transform.Bytes(encoding.UTF8Validator, src); err != nil {
+		return fmt.Sprintf("has an invalid UTF-8 byte at offset %d. Save it as UTF-8.", at)
 	}
-	return fmt.Sprintf("has an invalid UTF-8 byte at offset %d. Save it as UTF-8.", at)
-}
-
-// alternatesWithNUL reports whether a text begins as UTF-16 without a byte order mark does.
-func alternatesWithNUL(src []byte) bool {
-	return len(src) >= 4 && (src[0] == 0) == (src[2] == 0) && (src[1] == 0) == (src[3] == 0) && (src[0] == 0) != (src[1] == 0)
+	return ""
 }
 
 // unusual names characters that look like a space or like nothing. Word processors and web

@@ -16,10 +16,11 @@ func TestEncodingProblem(t *testing.T) {
 	for text, want := range map[string]string{
 		"a = 1\n":               "",
 		"":                      "",
-		"\xff\xfea\x00":         "is UTF-16. Save it as UTF-8.",
-		"a\x00 \x00=\x00":       "is UTF-16. Save it as UTF-8.",
-		"\x00a\x00 \x00=":       "is UTF-16. Save it as UTF-8.",
-		"ab\x00cd":              "has a NUL byte at offset 2, so it is not a text file.",
+		"\xff\xfea\x00":         "has a NUL byte at offset 3, as binary files and UTF-16 do. Save it as UTF-8.",
+		"a\x00 \x00=\x00":       "has a NUL byte at offset 1, as binary files and UTF-16 do. Save it as UTF-8.",
+		"\x00a\x00 \x00=":       "has a NUL byte at offset 0, as binary files and UTF-16 do. Save it as UTF-8.",
+		"ab\x00cd":              "has a NUL byte at offset 2, as binary files and UTF-16 do. Save it as UTF-8.",
+		"cut in \xc3":           "has an invalid UTF-8 byte at offset 7. Save it as UTF-8.",
 		"K\xf6ln, in latin-1\n": "has an invalid UTF-8 byte at offset 1. Save it as UTF-8.",
 	} {
 		if got := EncodingProblem([]byte(text)); got != want {

@@ -128,7 +128,7 @@ func TestUnusableCredentials(t *testing.T) {
 	}{
 		"no CA file":       {engine.TLS{CAFile: "/no/such"}, "open /no/such: no such file or directory (ca_file)"},
 		"an empty CA":      {engine.TLS{CAFile: written(t, dir, "empty", nil)}, "empty (ca_file) contains no PEM certificate: it is empty"},
-		"a CA in DER":      {engine.TLS{CAFile: written(t, dir, "der", block.Bytes)}, "it contains a certificate in DER format; convert it with openssl x509 -inform DER"},
+		"a CA in DER":      {engine.TLS{CAFile: written(t, dir, "der", block.Bytes)}, "use openssl x509 -inform DER for a certificate"},
 		"a key as CA":      {engine.TLS{CAFile: good.KeyFile}, "key.pem (ca_file) contains no PEM certificate: it contains \"EC PRIVATE KEY\""},
 		"a CA in UTF-16":   {engine.TLS{CAFile: written(t, dir, "wide", utf16Of(string(ca), 0))}, "UTF-16 without a byte order mark"},
 		"a damaged CA":     {engine.TLS{CAFile: written(t, dir, "damaged", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("x")}))}, "is damaged in certificate 1"},

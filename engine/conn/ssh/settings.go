@@ -68,10 +68,8 @@ func clientConfigArgs(path string) (args []string, exists bool, err error) {
 	if err != nil && !missing {
 		return nil, false, err
 	}
-	for mark, encoding := range map[string]string{"\xff\xfe": "UTF-16", "\xfe\xff": "UTF-16", "\xef\xbb\xbf": "UTF-8 with a byte order mark"} {
-		if bytes.HasPrefix(text, []byte(mark)) {
-			return nil, false, fmt.Errorf("%s is %s, which ssh does not read: save it as UTF-8 without a byte order mark", path, encoding)
-		}
+	if !bytes.Equal(text, input.Decode(text)) {
+		return nil, false, fmt.Errorf("%s begins with a byte order mark, which ssh does not read: save it as UTF-8 without a byte order mark", path)
 	}
 	if path == filepath.Join(accountHome(), ".ssh", "config") {
 		return nil, true, nil

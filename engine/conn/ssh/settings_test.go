@@ -137,7 +137,7 @@ func TestClientConfigRefused(t *testing.T) {
 	s := startServer(t)
 	words := strings.NewReplacer("PORT", strconv.Itoa(s.port), "USER", s.user, "KEY", s.identity, "KNOWN", s.knownHosts)
 	for _, row := range []struct{ what, config, says string }{
-		{"UTF-16", "\xff\xfeh\x00o\x00s\x00t\x00", "is UTF-16"},
+		{"UTF-16", "\xff\xfeh\x00o\x00s\x00t\x00", "begins with a byte order mark"},
 		{"a byte order mark", "\ufeff" + usualHost, "byte order mark"},
 		{"an unknown keyword", usualHost + "  Prot 22\n", "line 8: Bad configuration option: prot"},
 		{"a circle", usualHost + "  ProxyJump a\nHost a\n  ProxyJump b\nHost b\n  ProxyJump a\n", "loop"},

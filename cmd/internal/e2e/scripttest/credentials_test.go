@@ -281,7 +281,7 @@ func unusable(t *testing.T, box *sandbox.Sandbox) map[string]fault {
 		"a password in UTF-16":    {argument: "password_file", text: wide, cause: "save it as UTF-8"},
 		"no CA file":              {argument: "ca_file", cause: "no such file or directory (ca_file)"},
 		"an empty CA":             {argument: "ca_file", text: []byte{}, cause: "(ca_file) contains no PEM certificate: it is empty"},
-		"a CA in DER":             {argument: "ca_file", text: block.Bytes, cause: "it contains a certificate in DER"},
+		"a CA in DER":             {argument: "ca_file", text: block.Bytes, cause: "openssl x509 -inform DER"},
 		"another authority":       {argument: "ca_file", text: stranger, cause: "is not trusted"},
 		"a CA instead of the key": {argument: "key_file", text: authority, cause: "(key_file) contains no PEM private key"},
 		"an encrypted key":        {argument: "key_file", text: encrypted, cause: "is encrypted"},
