@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -151,10 +152,7 @@ func showText(v *check.Variable, text string) string {
 	if v.Sensitive {
 		return "the value"
 	}
-	if text = secret.Mask(text); len(text) > 60 {
-		text = strings.ToValidUTF8(text[:60], "") + "..."
-	}
-	return fmt.Sprintf("%q", text)
+	return fmt.Sprintf("%q", prose.Shorten(secret.Mask(text), 60))
 }
 
 // mapOfExpression returns a map of strings in which numbers and truth values need no quotes. Such a value must be

@@ -7,25 +7,32 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // List returns "a, b and c".
-func List(texts []string) string {
-	if n := len(texts); n > 1 {
-		return strings.Join(texts[:n-1], ", ") + " and " + texts[n-1]
-	}
-	return strings.Join(texts, "")
-}
+func List(texts []string) string { return english.WordSeries(texts, "and") }
 
 // Count returns "1 member", "2 members" or "3 entries". The noun must have a regular plural.
 func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
+	return fmt.Sprintf("%d %s", n, english.PluralWord(n, noun, ""))
+}
+
+// Duration writes d as playbooks and inventories do, without zero minutes and seconds at the end: "3m" for "3m0s".
+func Duration(d time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+}
+
+// Shorten returns the first most characters of a text, followed by "…" if it has more. Unlike a cut at a width on the
+// screen, it also bounds a text of control characters.
+func Shorten(text string, most int) string {
+	if utf8.RuneCountInString(text) <= most {
+		return text
 	}
-	if stem, ok := strings.CutSuffix(noun, "y"); ok && strings.TrimRight(stem, "aeou") == stem {
-		noun = stem + "ie"
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return fmt.Sprintf("%.*s…", most, text)
 }
 
 // OneLine joins the lines of a text, with one space between words.

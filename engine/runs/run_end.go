@@ -294,9 +294,5 @@ func (r *runner) format(v cty.Value) string {
 	if err != nil {
 		return v.Type().FriendlyName()
 	}
-	text := r.scrub.String(redact.Derived(r.scrub, plainSigns.Replace(string(b))))
-	if runes := []rune(text); len(runes) > 120 {
-		text = string(runes[:120]) + "…"
-	}
-	return text
+	return prose.Shorten(r.scrub.String(redact.Derived(r.scrub, plainSigns.Replace(string(b)))), 120)
 }

@@ -3,7 +3,6 @@ package check
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -78,7 +77,7 @@ func (c *checker) checkOrder(m taskMention, at nameScope, through string) bool {
 	case at.before < 0:
 		if c.isFirstReport(diag.NameNotHere, m.at, at.what) {
 			c.add(diag.New(diag.NameNotHere, "Task results not available here", m.at, m.in,
-				"%s is evaluated before the first task runs, so it cannot use results of tasks.%s", capitalize(at.what), through))
+				"%s is evaluated before the first task runs, so it cannot use results of tasks.%s", engine.Capitalize(at.what), through))
 		}
 		return false
 	case at.task == t:
@@ -246,5 +245,3 @@ func (p *Playbook) NullResults(t *Task) cty.Value {
 	}
 	return cty.ObjectVal(attrs)
 }
-
-func capitalize(s string) string { return strings.ToUpper(s[:1]) + s[1:] }

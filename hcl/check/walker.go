@@ -5,6 +5,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
@@ -131,7 +132,7 @@ func (w *walker) checkComparison(n *hclsyntax.BinaryOpExpr) {
 	}
 	w.good = false
 	w.c.add(diag.New(diag.UnlikeComparison, "Comparison of different types", n.SrcRange, w.x.Place,
-		"%s is never equal to %s. %s", capitalize(eval.TypeName(lt)), eval.TypeName(rt), fix))
+		"%s is never equal to %s. %s", engine.Capitalize(eval.TypeName(lt)), eval.TypeName(rt), fix))
 }
 
 // checkHostIndex reports host[x] and group[x] with a sensitive x. While the inventory is

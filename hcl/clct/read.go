@@ -225,7 +225,7 @@ func (r *reader) addSyntaxError(err error) {
 	message, _, _ := strings.Cut(err.Error(), "\n")
 	var at *engine.Range
 	if e, ok := errors.AsType[yaml.Error](err); ok {
-		message = strings.TrimSuffix(upperFirst(e.GetMessage()), ".")
+		message = strings.TrimSuffix(engine.Capitalize(e.GetMessage()), ".")
 		if t := e.GetToken(); t != nil && t.Position != nil {
 			at = new(r.src.tokenRange(t))
 		}
@@ -239,13 +239,6 @@ func (r *reader) addSyntaxError(err error) {
 	d := diag.Bare(diag.ConfigSyntax, "Invalid YAML", "%s. Indent with spaces, not tabs. Put a string in quotes if it contains a colon and a space, or begins with one of { } [ ] * & ! | > ' \" %% @ `.", message)
 	d.Subject = at
 	r.found = append(r.found, d)
-}
-
-func upperFirst(s string) string {
-	if s == "" {
-		return s
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
 }
 
 // parseYAML returns the root of the first document, or nil if it is empty. It

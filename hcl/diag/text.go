@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/charmbracelet/x/ansi"
 	"github.com/mitchellh/go-wordwrap"
-	"github.com/rivo/uniseg"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -122,8 +122,8 @@ func snippet(r engine.Range, src []byte) (sourceLine, bool) {
 	s := sourceLine{line: line, start: start, end: end}
 	before, within := printable(line[:start]), printable(line[start:end])
 	s.text = strings.TrimRight(before+within+printable(line[end:]), " ")
-	s.indent = uniseg.StringWidth(before)
-	s.carets = max(uniseg.StringWidth(strings.TrimRight(within, " ")), 1)
+	s.indent = ansi.StringWidth(before)
+	s.carets = max(ansi.StringWidth(strings.TrimRight(within, " ")), 1)
 	return shortenLine(s), true
 }
 

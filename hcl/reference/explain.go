@@ -14,11 +14,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mitchellh/go-wordwrap"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
@@ -311,20 +311,7 @@ func defaultTimeout(t *engine.Type) string {
 	if t.Timeout == 0 || t.Role != engine.Plain {
 		return ""
 	}
-	return durationText(t.Timeout)
-}
-
-// durationText writes d as playbooks do, without parts that are zero: 5m, not
-// 5m0s.
-func durationText(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
+	return prose.Duration(t.Timeout)
 }
 
 func (p *page) writeArguments(title string, list []Argument) {

@@ -92,7 +92,7 @@ func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer,
 
 func describeLife(d time.Duration) string {
 	if d < 48*time.Hour {
-		return strings.TrimSuffix(d.String(), "0m0s")
+		return prose.Duration(d)
 	}
 	return fmt.Sprintf("%d days", d/(24*time.Hour))
 }

@@ -267,7 +267,7 @@ func (b *rowBuilder) addPlan(r *row, p *planfile.Step) {
 		r.Notes = append(r.Notes, "Waits for "+strings.Join(p.Waits, ", ")+".")
 	}
 	for _, c := range p.Checks {
-		r.Notes = append(r.Notes, strings.ToUpper(c[:1])+c[1:]+".")
+		r.Notes = append(r.Notes, engine.Capitalize(c)+".")
 	}
 	if q := render.Quorum(p.Before, p.After); q != "" {
 		r.Details = append(slices.Clone(r.Details), planfile.Detail{Name: "members", Value: q})

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -13,7 +12,7 @@ import (
 
 func utc(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// span formats a duration: "12ms", "2m05s", "3 days".
+// span formats a duration: "12ms", "2m5s", "3 days".
 func span(d time.Duration) string {
 	if d >= 48*time.Hour {
 		return fmt.Sprintf("%d days", int(d.Hours()/24))
@@ -31,11 +30,8 @@ func shorten(s string) string {
 	if len(s) <= mostText {
 		return s
 	}
-	n := mostText
-	for !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return fmt.Sprintf("%s… (%d more bytes)", s[:n], len(s)-n)
+	kept := strings.ToValidUTF8(s[:mostText], "")
+	return fmt.Sprintf("%s… (%d more bytes)", kept, len(s)-len(kept))
 }
 
 // part is a part of a text, perhaps something to type.

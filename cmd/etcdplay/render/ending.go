@@ -218,7 +218,7 @@ func (r *Reporter) Failure(ev runs.Event) string {
 	if ev.Attempt > 0 {
 		where += fmt.Sprintf(", attempt %d", ev.Attempt)
 	}
-	where += ", " + spellSeconds(ev.Elapsed)
+	where += ", " + Span(ev.Elapsed)
 	ds := ev.Diagnostics
 	if len(ds) == 0 {
 		ds = engine.Diagnostics{{Severity: engine.Error, Summary: "Task " + string(ev.Status), Detail: explainStatus(ev.Status, ev.Message)}}
@@ -230,15 +230,4 @@ func (r *Reporter) Failure(ev runs.Event) string {
 	}
 	first, rest, _ := strings.Cut(r.Findings(ds), "\n")
 	return first + "\n\n  " + where + "\n" + rest
-}
-
-// spellSeconds formats a duration for a failure: "60 s", "1.3 s", "31 ms".
-func spellSeconds(d time.Duration) string {
-	if d < time.Second {
-		return fmt.Sprintf("%d ms", d.Milliseconds())
-	}
-	if d < 10*time.Second {
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	}
-	return fmt.Sprintf("%.0f s", d.Seconds())
 }

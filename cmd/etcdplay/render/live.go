@@ -150,26 +150,16 @@ func (l *live) progressBar() string {
 }
 
 // WholeSeconds is the time a task has run, in whole seconds.
-func WholeSeconds(d time.Duration) string {
-	if d < time.Minute {
-		return fmt.Sprintf("%ds", int(d.Seconds()))
-	}
-	return Span(d.Truncate(time.Second))
-}
+func WholeSeconds(d time.Duration) string { return d.Truncate(time.Second).String() }
 
-// Span formats a duration for people: 12ms, 3.4s, 2m05s.
+// Span formats a duration for people: 12ms, 3.4s, 2m5s.
 func Span(d time.Duration) string {
+	unit := time.Second
 	switch {
-	case d < time.Millisecond:
-		return "0ms"
 	case d < time.Second:
-		return d.Round(time.Millisecond).String()
+		unit = time.Millisecond
 	case d < time.Minute:
-		return d.Round(100 * time.Millisecond).String()
+		unit = 100 * time.Millisecond
 	}
-	d = d.Round(time.Second)
-	if h := d / time.Hour; h > 0 {
-		return fmt.Sprintf("%dh%02dm%02ds", h, d%time.Hour/time.Minute, d%time.Minute/time.Second)
-	}
-	return fmt.Sprintf("%dm%02ds", d/time.Minute, d%time.Minute/time.Second)
+	return max(d, 0).Round(unit).String()
 }

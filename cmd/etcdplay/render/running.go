@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mattn/go-runewidth"
+	"github.com/charmbracelet/x/ansi"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -346,7 +346,7 @@ func (r *Reporter) describeEnd(e *runs.Entry, ev runs.Event) string {
 
 // subjectWidth is the width of a subject, so that the time after it still fits a terminal.
 func (r *Reporter) subjectWidth() int {
-	const widest, before, after = 34, len(beneath) + nameWidth + 1, len(" 1m00s ")
+	const widest, before, after = 34, len(beneath) + nameWidth + 1, len(" 1m10s ")
 	width := cmp.Or(r.Screen.Width, r.Screen.Paint.Width)
 	if width == 0 {
 		return widest
@@ -368,7 +368,7 @@ func (r *Reporter) endLines(e *runs.Entry, ev runs.Event) []string {
 	case ev.Status == runs.OK && strings.Contains(ev.Message, "`"): // a command must not be cut
 		lines = append(lines, ev.Message)
 	case ev.Message != "":
-		lines = append(lines, runewidth.Truncate(ev.Message, messageWidth, "…"))
+		lines = append(lines, ansi.Truncate(ev.Message, messageWidth, "…"))
 	case e.Summary != "" && !e.ByModel && !e.Later:
 		lines = append(lines, e.Summary)
 	}

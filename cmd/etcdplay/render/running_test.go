@@ -189,8 +189,8 @@ func TestPlanRecordsHideSecrets(t *testing.T) {
 
 func TestSpan(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		0: "0ms", 12 * time.Millisecond: "12ms", 3420 * time.Millisecond: "3.4s",
-		125 * time.Second: "2m05s", 2*time.Hour + 3*time.Second: "2h00m03s",
+		-time.Second: "0s", 0: "0s", 12 * time.Millisecond: "12ms", 3420 * time.Millisecond: "3.4s",
+		125 * time.Second: "2m5s", 2*time.Hour + 3*time.Second: "2h0m3s",
 	} {
 		if got := Span(d); got != want {
 			t.Errorf("%v: got %q, want %q", d, got, want)

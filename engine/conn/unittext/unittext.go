@@ -6,6 +6,8 @@ package unittext
 import (
 	"fmt"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // maxLine is the length in bytes that systemd allows for a line with its continuations.
@@ -94,13 +96,7 @@ func (p *parser) parseLine(line string, n int) {
 }
 
 // shorten returns the beginning of a line for a message.
-func shorten(line string) string {
-	const most = 60
-	if len(line) <= most {
-		return line
-	}
-	return strings.ToValidUTF8(line[:most], "") + "…"
-}
+func shorten(line string) string { return prose.Shorten(line, 60) }
 
 // Last returns the value of a setting that counts only once, such as User=: the last one. ok
 // is false if no file sets it.

@@ -23,9 +23,7 @@ const longestOwn = 60
 func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	added := slices.ContainsFunc(w.program.Changes, func(c engine.SiteChange) bool { return c.Kind == "added" && c.Task == "task."+t.Name })
 	what := secret.Mask(prose.OneLine(e.Summary)) // once it is cut, a secret may not observation like one
-	if r := []rune(what); len(r) > longestOwn {
-		what = string(r[:longestOwn]) + "…"
-	}
+	what = prose.Shorten(what, longestOwn)
 	switch {
 	case t.Type.Opaque && e.Effect == engine.Read:
 		what = "read with `" + what + "`"

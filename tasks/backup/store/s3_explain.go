@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // isNetwork reports whether a connection was not made, or was lost.
@@ -114,10 +115,7 @@ func causeOf(err error) string {
 		}
 		text = strings.Replace(text, request.Error(), reason, 1)
 	}
-	text = strings.ToValidUTF8(strings.Join(strings.Fields(text), " "), "?")
-	if len(text) > 300 {
-		text = strings.ToValidUTF8(text[:300], "") + "…"
-	}
+	text = prose.Shorten(strings.ToValidUTF8(prose.OneLine(text), "?"), 300)
 	if code := answerOf(err).Code; code != "" && !strings.Contains(text, code) {
 		text = strings.TrimSuffix(text, ".") + " (" + code + ")"
 	}

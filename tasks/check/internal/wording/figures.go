@@ -184,7 +184,7 @@ func (w Writer) speedVerdict(name string) string {
 		return ""
 	}
 	if w.Level < diagnose.Warning {
-		return fmt.Sprintf("%s is not slow: in %s, no figure showed a problem.", name, shortDuration(w.Pace.Window)) +
+		return fmt.Sprintf("%s is not slow: in %s, no figure showed a problem.", name, prose.Duration(w.Pace.Window)) +
 			when(!w.HasInventory(), " Its hosts were not measured.")
 	}
 	first := w.Findings[0]

@@ -6,7 +6,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 )
 
 // names lists members, or hosts of members.
@@ -68,9 +67,4 @@ func ago(d time.Duration) string {
 		return fmt.Sprintf("%d minutes ago", int(d.Minutes()))
 	}
 	return "a moment ago"
-}
-
-// shortDuration writes a duration as in an inventory: 26h, not 26h0m0s.
-func shortDuration(d time.Duration) string {
-	return progress.FormatDuration(d)
 }

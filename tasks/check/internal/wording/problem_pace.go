@@ -51,7 +51,7 @@ func (w Writer) paceProblem(f *diagnose.Finding) *Text {
 			w.names(f.Names), prose.List(pairs), brief(w.Pace.On(p.Pairs[0].A).Heartbeat)),
 			"Look for a saturated link. If the distance is the reason, set heartbeat-interval to the round-trip time, and election-timeout to ten times that, on all members.")
 	case diagnose.LeaderChangesNow:
-		return say(fmt.Sprintf("The leader has changed %d times in %s. Writes pause during each election.", p.Count, shortDuration(w.Pace.Window)),
+		return say(fmt.Sprintf("The leader has changed %d times in %s. Writes pause during each election.", p.Count, prose.Duration(w.Pace.Window)),
 			"Look for slow disks and high CPU load, especially on the leader, then for network latency.")
 	case diagnose.RequestsSlow:
 		return w.describeUnexplained(f, p)
@@ -245,7 +245,7 @@ func (w Writer) describeUnexplained(f *diagnose.Finding, p diagnose.RequestsSlow
 func brief(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:
-		return strconv.FormatFloat(d.Round(100*time.Microsecond).Seconds()*1000, 'f', 1, 64) + "ms"
+		return d.Round(100 * time.Microsecond).String()
 	case d < time.Second:
 		return d.Round(time.Millisecond).String()
 	}

@@ -126,7 +126,7 @@ func (w Writer) describeStoppedRecording(ranges []backup.Range) string {
 
 func describeOldBackups(p diagnose.BackupsOld) *Text {
 	causes := lists.Map(p.Overdue, func(o diagnose.Overdue) string {
-		return fmt.Sprintf("The newest good backup in %s was taken %s, and max_age is %s.", o.Name, ago(o.Age), shortDuration(o.MaxAge))
+		return fmt.Sprintf("The newest good backup in %s was taken %s, and max_age is %s.", o.Name, ago(o.Age), prose.Duration(o.MaxAge))
 	})
 	if len(p.Empty) > 0 {
 		causes = append(causes, "There is no good backup of the cluster in "+prose.List(p.Empty)+".")

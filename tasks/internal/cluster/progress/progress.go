@@ -4,9 +4,9 @@ package progress
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 )
 
@@ -82,10 +82,8 @@ func (r Report) describeTimeLeft() string {
 	if r.PerSecond <= 0 || r.Left == 0 {
 		return ""
 	}
-	return ", which will take about " + FormatDuration(time.Duration(float64(r.Left)/r.PerSecond+1)*time.Second) + " more"
+	return ", which will take about " + prose.Duration(time.Duration(float64(r.Left)/r.PerSecond+1)*time.Second) + " more"
 }
 
-// FormatDuration leaves out zero minutes and seconds: "3m" for "3m0s".
-func FormatDuration(d time.Duration) string {
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
-}
+// FormatDuration is prose.Duration.
+func FormatDuration(d time.Duration) string { return prose.Duration(d) }

@@ -168,9 +168,4 @@ func sumContent(kv *mvccpb.KeyValue) uint64 {
 	return binary.BigEndian.Uint64(h.Sum(nil)) | 1
 }
 
-func shorten(name []byte) string {
-	if len(name) > longestName {
-		return string(name[:longestName]) + "…"
-	}
-	return string(name)
-}
+func shorten(name []byte) string { return prose.Shorten(string(name), longestName) }

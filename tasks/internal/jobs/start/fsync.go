@@ -60,7 +60,7 @@ func warnOfSlowDisk(ctx context.Context, h engine.Hands, dir string) {
 	case times.isSlow():
 		h.Warn("The disk of "+host+" is too slow for etcd", fmt.Sprintf("On the file system of %s, %s. etcd needs less than %s at the 99th percentile. "+
 			"This member may slow down writes, and cause leader elections. "+
-			"Give etcd a faster disk, or one that nothing else writes to.", dir, times.describe(), formatMillis(fsyncLimit)))
+			"Give etcd a faster disk, or one that nothing else writes to.", dir, times.describe(), fsyncLimit))
 	}
 }
 
@@ -122,9 +122,5 @@ func (t fsyncTimes) describe() string {
 		return fmt.Sprintf("a single small write with fdatasync took more than %d s", fsyncSeconds)
 	}
 	return fmt.Sprintf("fdatasync took %s at the 99th percentile and %s at the median, in %s",
-		formatMillis(t.percentile(99)), formatMillis(t.percentile(50)), prose.Count(len(t), "small write"))
-}
-
-func formatMillis(d time.Duration) string {
-	return strings.TrimSuffix(fmt.Sprintf("%.1f", d.Seconds()*1000), ".0") + " ms"
+		t.percentile(99).Round(100*time.Microsecond), t.percentile(50).Round(100*time.Microsecond), prose.Count(len(t), "small write"))
 }

@@ -78,7 +78,7 @@ func TestWarnOfSlowDisk(t *testing.T) {
 		"fast":              {dd: "took 8.5e-05"},
 		"at the limit":      {dd: "took 0.01"},
 		"two stray writes":  {dd: "case $n in 7 | 9) took 0.2 ;; *) took 0.001 ;; esac"},
-		"a slow tail":       {dd: "case $n in *0) took 0.025 ;; *) took 0.001 ;; esac", want: "etcd-4 is too slow for etcd: On the file system of DIR, fdatasync took 25 ms at the 99th percentile and 1 ms at the median, in 200 small writes"},
+		"a slow tail":       {dd: "case $n in *0) took 0.025 ;; *) took 0.001 ;; esac", want: "etcd-4 is too slow for etcd: On the file system of DIR, fdatasync took 25ms at the 99th percentile and 1ms at the median, in 200 small writes"},
 		"out of time":       {dd: "[ $n = 1 ] || exit 124; took 0.9", want: "too slow for etcd"},
 		"no write ends":     {dd: "sleep 60", want: "took more than 2 s"},
 		"a stall":           {dd: "[ $n = 1 ] || exit 124; took 0.001", want: "within 2 s, so the disk has stalled"},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
@@ -54,7 +55,7 @@ func (s unitState) awaitLimit(ctx context.Context, l engine.Look, unit string) {
 
 // planLimit says in a plan what happens to a slow start of a member. bytes is the size of the database.
 func (s unitState) planLimit(p engine.Planning, a unitArgs, bytes int64, planned *engine.Planned) {
-	traits, limit := etcdunit.TraitsOf(a.Unit), progress.FormatDuration(s.limit)
+	traits, limit := etcdunit.TraitsOf(a.Unit), prose.Duration(s.limit)
 	isLimitUnknown := !p.Observed || s.isUnloaded || s.isLifted
 	switch {
 	case traits.IsUnit && (s.limit > 0 || isLimitUnknown):

@@ -26,11 +26,11 @@ func TestAgeOfLastSegment(t *testing.T) {
 		places []backup.Contents
 		want   string
 	}{
-		"one destination lags": {[]backup.Contents{fresh, aged(2 * time.Hour), fresh}, "2h00m00s ago"},
+		"one destination lags": {[]backup.Contents{fresh, aged(2 * time.Hour), fresh}, "2h0m0s ago"},
 		"others are not used":  {[]backup.Contents{{}, ended, fresh}, "8s ago"},
 		"one cannot be read":   {[]backup.Contents{fresh, {Err: errors.New("access denied")}}, "unknown"},
 		"nothing is stored":    {[]backup.Contents{{}}, "unknown"},
-		"a wrong clock":        {[]backup.Contents{aged(-time.Hour)}, "1h00m00s in the future"},
+		"a wrong clock":        {[]backup.Contents{aged(-time.Hour)}, "1h0m0s in the future"},
 	} {
 		last, err := findMostLagging(c.places)
 		got := describeRecorder(timers.Recorder{State: "running", LastSegment: last.Until}, now)
