@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // plainWord matches words that every shell reads as they are.
@@ -22,7 +23,7 @@ func Shell(words ...string) string {
 	quoted := slices.Clone(words)
 	for i, w := range words {
 		if !plainWord.MatchString(w) {
-			quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+			quoted[i] = shellword.Quote(w)
 		}
 	}
 	return strings.Join(quoted, " ")

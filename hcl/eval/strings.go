@@ -8,6 +8,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
+
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 func stringFunctions() []Function {
@@ -163,16 +165,14 @@ func pathPart(part func(string) string) function.Function {
 	}, param("path", cty.String))
 }
 
-// shellQuote puts the word in single quotes. A single quote in it cannot be
-// escaped there, so the quotes are closed before it and opened again after it.
-// No word can contain a NUL.
+// shellQuote puts the word in single quotes. No word can contain a NUL.
 func shellQuote() function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
 		s := args[0].AsString()
 		if strings.ContainsRune(s, 0) {
 			return cty.NilVal, function.NewArgErrorf(0, "a NUL character cannot be part of a shell word")
 		}
-		return cty.StringVal("'" + strings.ReplaceAll(s, "'", `'\''`) + "'"), nil
+		return cty.StringVal(shellword.Quote(s)), nil
 	}, param("word", cty.String))
 }
 

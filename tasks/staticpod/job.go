@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/hostshell"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/preserve"
 )
@@ -41,7 +42,7 @@ func (p Pod) writeScript(script string, variables ...string) string {
 	)
 	var b strings.Builder
 	for i := 0; i < len(variables); i += 2 {
-		fmt.Fprintf(&b, "%s='%s'\n", variables[i], strings.ReplaceAll(variables[i+1], "'", `'\''`))
+		fmt.Fprintf(&b, "%s=%s\n", variables[i], shellword.Quote(variables[i+1]))
 	}
 	return b.String() + processesScript + script
 }

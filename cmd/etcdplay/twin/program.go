@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -110,7 +110,7 @@ func (h *Host) startScript() string {
 	b.WriteString("#!/bin/sh\n# Starts etcd as the script of the real host does.\n")
 	for _, name := range slices.Sorted(maps.Keys(h.Start.Env)) {
 		if value := h.Start.Env[name]; strings.HasPrefix(name, "ETCD_") && !h.setsVariable(name) {
-			fmt.Fprintf(&b, "export %s=%s\n", name, sandbox.ShellQuote(value))
+			fmt.Fprintf(&b, "export %s=%s\n", name, shellword.Quote(value))
 		}
 	}
 	fmt.Fprintf(&b, `exec "$SANDBOX_PROGRAMS%s"`, h.Start.Program())
@@ -122,7 +122,7 @@ func (h *Host) startScript() string {
 		given = nil
 	}
 	for _, a := range args {
-		b.WriteString(" " + sandbox.ShellQuote(a))
+		b.WriteString(" " + shellword.Quote(a))
 	}
 	if given != nil {
 		b.WriteString(` "$@"`)

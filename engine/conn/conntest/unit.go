@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 func testNoUnits(t *testing.T, f Fixture) {
@@ -127,7 +128,7 @@ func testUnitLife(t *testing.T, f Fixture) {
 func testUnitNotify(t *testing.T, f Fixture) {
 	ctx := t.Context()
 	gate := path.Join(f.Dir, "gate")
-	notify := lists.Map(f.Notify, func(a string) string { return "'" + strings.ReplaceAll(a, "'", `'\''`) + "'" })
+	notify := lists.Map(f.Notify, shellword.Quote)
 	name := f.installUnit(t, "Type=notify\nNotifyAccess=all\nTimeoutStartSec=0\n"+
 		execStart("until [ -e '"+relativePath(gate)+"' ]; do sleep 0.05; done; "+strings.Join(notify, " ")+"; exec sleep 1000"))
 	units := f.Host.Units()

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // installEtcd puts etcd where the unit of a host starts it. Where that is in a container, the
@@ -68,11 +69,8 @@ func isScript(path string) (bool, error) {
 	return bytes.Equal(begin, []byte("#!")), nil
 }
 
-// ShellQuote returns s as a word of a shell.
-func ShellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
-
 func quoteCommand(command []string) string {
-	return strings.Join(lists.Map(command, ShellQuote), " ")
+	return strings.Join(lists.Map(command, shellword.Quote), " ")
 }
 
 // renderImage returns the program that runs the etcd of an image. It asks the program test
@@ -82,14 +80,14 @@ func renderImage(etcd etcdBinary) string {
 	command, check := quoteCommand(etcd.command), ""
 	switch {
 	case etcd.others != "":
-		command = strings.ReplaceAll(ShellQuote(etcd.others), versionMark, `'"$version"'`)
+		command = strings.ReplaceAll(shellword.Quote(etcd.others), versionMark, `'"$version"'`)
 		check = `env test -x ` + command + ` || {
   echo "There is no etcd $version for this sandbox: "` + command + `" is missing." >&2
   exit 1
 }
 `
 	case etcd.version != "":
-		check = `env test "$version" = ` + ShellQuote(etcd.version) + ` || {
+		check = `env test "$version" = ` + shellword.Quote(etcd.version) + ` || {
   echo "There is no etcd $version for this sandbox, only "` + command + `", which is etcd ` + etcd.version + `. See etcdplay sandbox up --help, --etcd." >&2
   exit 1
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // The names of etcd's unit, drop-in and data directory on Container Linux, which every
@@ -72,7 +73,7 @@ func (s *Sandbox) installEtcdctl(h Host, etcd string) error {
 		return nil // a playbook that needs it reports that it is missing
 	}
 	const file = "opt/bin/etcdctl"
-	if err := writeHostFile(s.HostRoot(h.Name), file, "#!/bin/sh\nexec "+ShellQuote(program)+" \"$@\"\n"); err != nil {
+	if err := writeHostFile(s.HostRoot(h.Name), file, "#!/bin/sh\nexec "+shellword.Quote(program)+" \"$@\"\n"); err != nil {
 		return err
 	}
 	return os.Chmod(filepath.Join(s.HostRoot(h.Name), file), 0o755)

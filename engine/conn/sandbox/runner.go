@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // writeEtcdRunner writes the program through which the etcd of each host is run: see
@@ -15,10 +16,10 @@ func (s *Sandbox) writeEtcdRunner() error {
 	programs := filepath.Join(s.Dir, supervisor.ProgramsDir)
 	var hosts strings.Builder
 	for _, h := range s.meta.Hosts {
-		fmt.Fprintf(&hosts, "    %s) set -- %s %d %d ;;\n", ShellQuote(h.Name), h.Address, h.ClientPort, h.PeerPort)
+		fmt.Fprintf(&hosts, "    %s) set -- %s %d %d ;;\n", shellword.Quote(h.Name), h.Address, h.ClientPort, h.PeerPort)
 	}
 	text := strings.NewReplacer(
-		"@BOX@", ShellQuote(s.Dir), "@PROGRAMS@", ShellQuote(programs), "@FIRST@", firstStartDir, "@HOSTS@\n", hosts.String(),
+		"@BOX@", shellword.Quote(s.Dir), "@PROGRAMS@", shellword.Quote(programs), "@FIRST@", firstStartDir, "@HOSTS@\n", hosts.String(),
 	).Replace(runnerText)
 	runner := filepath.Join(s.Dir, supervisor.EtcdRunner)
 	if err := os.WriteFile(runner, []byte(text), 0o755); err != nil {

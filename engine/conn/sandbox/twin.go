@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // Twin has the hosts of a sandbox resemble real ones.
@@ -78,7 +79,7 @@ func (s *Sandbox) installTwin(o Options) error {
 	if err := os.Mkdir(filepath.Join(s.Dir, firstStartDir), 0o700); err != nil {
 		return err
 	}
-	first := "initial_cluster=" + ShellQuote(s.initialCluster()) + "\ntoken=" + ShellQuote(s.meta.Token) + "\n"
+	first := "initial_cluster=" + shellword.Quote(s.initialCluster()) + "\ntoken=" + shellword.Quote(s.meta.Token) + "\n"
 	for _, h := range s.members() {
 		if err := os.WriteFile(filepath.Join(s.Dir, firstStartDir, h.Name), []byte(first), 0o600); err != nil {
 			return err

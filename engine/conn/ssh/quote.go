@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // quote returns words as text for a POSIX shell, which reads each of them back
 // unchanged. They must not contain NUL. All text that goes into a script passes
 // through here.
 func quote(words ...string) string {
-	quoted := lists.Map(words, func(w string) string { return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'" })
-	return strings.Join(quoted, " ")
+	return strings.Join(lists.Map(words, shellword.Quote), " ")
 }
 
 // programPath is the PATH of all programs on a host. That of the user is not used.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -44,11 +45,7 @@ func clientOptions(c engine.Cluster) string {
 		if o[1] == "" {
 			continue
 		}
-		value := o[1]
-		if strings.ContainsAny(value, " \t'\"\\$&;|<>()*?[]#~`!") {
-			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
-		}
-		options = append(options, "--"+o[0]+"="+value)
+		options = append(options, "--"+o[0]+"="+advice.Shell(o[1]))
 	}
 	return strings.Join(options, " ")
 }

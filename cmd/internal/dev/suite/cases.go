@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // schedule is what a run with MINUTES adds. It is zero for other runs.
@@ -191,7 +192,7 @@ func formatPattern(tests ...string) string {
 
 // formatRepeat returns the command that runs a case again, with the same choices.
 func (s *suite) formatRepeat(c testCase) string {
-	command := fmt.Sprintf("make test-all ONLY='%s'", strings.ReplaceAll(c.name(), "'", `'\''`))
+	command := "make test-all ONLY=" + shellword.Quote(c.name())
 	if seed := s.findSeed(c); seed != fixedSeed {
 		command += " SEED=" + seed
 	}

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // The generator knows no cause of a failure. It applies each of a few operations to each thing that it finds on a
@@ -98,9 +100,9 @@ func (f surveyed) generate(other surveyed) map[string]change {
 	return all
 }
 
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
-
-func write(file, text string) string { return fmt.Sprintf("printf %%s %s >.%s", quote(text), file) }
+func write(file, text string) string {
+	return fmt.Sprintf("printf %%s %s >.%s", shellword.Quote(text), file)
+}
 
 // word returns a regular expression for a text that is no part of a longer name or path.
 func word(text string) string {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/e2e/drill"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // machines are the three hosts of a cluster that gets generated faults. Kill and Start are for etcd; in a sandbox,
@@ -199,7 +200,7 @@ func (l *lab) up(ctx context.Context, c cluster) (err error) {
 	if c.tls {
 		l.scheme = "https"
 		inventory += "  tls {\n    ca_file = \"pki/ca.pem\"\n    cert_file = \"pki/client.pem\"\n    key_file = \"pki/client-key.pem\"\n  }\n"
-		if _, err := readOutput(exec.CommandContext(ctx, "sh", "-ec", "cd "+quote(l.path())+"; "+pkiScript)); err != nil {
+		if _, err := readOutput(exec.CommandContext(ctx, "sh", "-ec", "cd "+shellword.Quote(l.path())+"; "+pkiScript)); err != nil {
 			return err
 		}
 	}

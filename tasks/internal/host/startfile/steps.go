@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 
 // A key and its certificates are several files, and a rename replaces only one. etcd does not start with a
@@ -36,7 +37,7 @@ type Steps []Step
 // add appends a step. Its files are absolute paths of the host.
 func (s *Steps) add(locally func() error, command string, files ...string) {
 	for _, file := range files {
-		command += " " + quote("."+file)
+		command += " " + shellword.Quote("."+file)
 	}
 	*s = append(*s, Step{command, locally, files})
 }
@@ -50,13 +51,11 @@ func (s *Steps) remove(files ...string) { s.addForEach(removeLocal, "rm -f", fil
 
 func (s *Steps) sync(dirs ...string) { s.addForEach(journal.SyncDir, "sync", dirs...) }
 
-func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
-
 // link creates a relative symbolic link, which also holds in a container that has the folder.
 func (s *Steps) link(at, target string) {
 	rel, _ := filepath.Rel(path.Dir(at), target) // both are absolute
 	s.remove(at)
-	s.add(func() error { return os.Symlink("./"+rel, at) }, "ln -sn "+quote("./"+rel), at)
+	s.add(func() error { return os.Symlink("./"+rel, at) }, "ln -sn "+shellword.Quote("./"+rel), at)
 }
 
 // alias gives the file that from leads to another name.
@@ -129,7 +128,7 @@ func PlanSwitch(files []string, seen map[string]pki.File, run string) (s Steps) 
 		s.turn(staged)
 	} else {
 		for _, file := range staged { // mv refuses two names of one file
-			isInPlace := "[ " + quote("."+file) + " -ef " + quote("."+file+NewEnding) + " ]"
+			isInPlace := "[ " + shellword.Quote("."+file) + " -ef " + shellword.Quote("."+file+NewEnding) + " ]"
 			s.add(func() error { return os.Rename(file+NewEnding, file) }, isInPlace+" || mv -f", file+NewEnding, file)
 			s.sync(path.Dir(file))
 		}
