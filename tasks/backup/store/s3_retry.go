@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
 	"github.com/minio/minio-go/v7"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -25,9 +25,12 @@ const maxDamaged = 3
 // retry calls do again while the storage cannot be reached or says that it is busy, with longer and
 // longer pauses. It gives up when that has lasted for limit. A storage that says how long to wait gets as
 // much time as for moving a file. Keys that have expired are read again, once.
+//
+// backoff.Retry would count its limit from the first attempt, and so never repeat a long transfer.
 func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
 	var since time.Time
-	pause, damaged, redirected, renewed := 200*time.Millisecond, 0, false, false
+	pauses := backoff.ExponentialBackOff{InitialInterval: 150 * time.Millisecond, Multiplier: 2, MaxInterval: 12 * time.Second, RandomizationFactor: 0.25}
+	damaged, redirected, renewed := 0, false, false
 	for {
 		err := do(ctx)
 		switch {
@@ -56,6 +59,7 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context
 		if asked > 0 {
 			limit = max(limit, b.moveFor)
 		}
+		pause := pauses.NextBackOff()
 		switch failing := time.Since(since); {
 		case asked > limit:
 			return fmt.Errorf("the storage asks to wait for %v: %w", asked.Round(time.Second), err)
@@ -63,10 +67,9 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context
 			return fmt.Errorf("after trying for %v: %w", failing.Round(time.Second), err)
 		}
 		b.say("waiting for %s: %s", describe(b.place), causeOf(err))
-		if !engine.Sleep(ctx, asked+pause/2+rand.N(pause/2)) {
+		if !engine.Sleep(ctx, asked+pause) {
 			return context.Cause(ctx)
 		}
-		pause = min(2*pause, 15*time.Second)
 	}
 }
 
