@@ -21,19 +21,14 @@ import (
 )
 
 // bus is the D-Bus connection to the host's systemd. It runs through a
-// systemd-stdio-bridge, which a shell on the host becomes. For a host without that
-// program, systemctl.go does the same with systemctl.
+// systemd-stdio-bridge, which a shell on the host becomes.
 type bus struct {
 	systemd.Bus
-	setUp    sync.Once
-	noBridge atomic.Bool                 // the host is known to have no bridge
-	raw      atomic.Pointer[godbus.Conn] // the latest connection
+	setUp sync.Once
+	raw   atomic.Pointer[godbus.Conn] // the latest connection
 }
 
-var (
-	errNoBridge = errors.New("the host has no systemd-stdio-bridge")
-	errBusLost  = errors.New("the connection to systemd was lost")
-)
+var errBusLost = errors.New("the connection to systemd was lost")
 
 // bridge is the stdin and stdout of a systemd-stdio-bridge.
 //
@@ -107,7 +102,8 @@ func (h *Host) dialBus(ctx context.Context) (*dbus.Conn, error) {
 	}
 	if s.readyWord == "none" {
 		s.close()
-		return nil, errNoBridge
+		// This is not conn.ErrUnsupported, which callers take as proof that no unit uses a data directory.
+		return nil, errors.New("the host has no systemd-stdio-bridge; install or repair its package systemd")
 	}
 	if s.process.trip > idleSoon {
 		h.startSpareShells()
@@ -147,9 +143,6 @@ func (b *bus) resetFailed(unit string) {
 // OpenBus connects to the host's systemd now, so that the first call need not wait for that.
 func (h *Host) OpenBus(ctx context.Context) error {
 	err := h.callBus(ctx, func(ctx context.Context) error { return h.bus.Open(ctx) })
-	if errors.Is(err, errNoBridge) {
-		err = nil // systemctl will be used
-	}
 	return h.wrapError("unit", "", err)
 }
 
@@ -158,13 +151,7 @@ func (h *Host) OpenBus(ctx context.Context) error {
 func (h *Host) callBus(ctx context.Context, f func(context.Context) error) error {
 	h.bus.setUp.Do(func() { h.bus.Dial, h.bus.Turn, h.bus.ResetFailed = h.dialBus, h.takeTurn, h.bus.resetFailed })
 	for attempt := 0; ; attempt++ {
-		if h.bus.noBridge.Load() {
-			return errNoBridge
-		}
 		err := f(ctx)
-		if errors.Is(err, errNoBridge) {
-			h.bus.noBridge.Store(true)
-		}
 		lost := errors.Is(err, conn.ErrOutcomeUnknown) || errors.Is(err, conn.ErrUnreachable)
 		if attempt > 0 || ctx.Err() != nil || !lost {
 			return err

@@ -57,19 +57,6 @@ func TestLab(t *testing.T) {
 			labSuite(t, open(t, c))
 		})
 	}
-	t.Run("without bridge", func(t *testing.T) {
-		h := open(t, labConfig(t, "root"))
-		away, back := "/usr/bin/systemd-stdio-bridge", "/usr/bin/systemd-stdio-bridge.away"
-		if err := h.Rename(t.Context(), away, back); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := h.Rename(context.Background(), back, away); err != nil {
-				t.Error(err)
-			}
-		})
-		labSuite(t, open(t, labConfig(t, "core")))
-	})
 }
 
 // BenchmarkLabUnit measures one look at a unit over the bus, on a warm connection.

@@ -10,9 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/internal/systemd"
 )
 
-// units changes the host's units over the bus, or with systemctl if the host has no
-// bridge. If the connection is lost during a change, the state of the unit shows the
-// outcome.
+// units changes the host's units over the bus. If the connection is lost during a change, the state of the unit
+// shows the outcome.
 type units struct{ *Host }
 
 // Units changes the state of units.
@@ -34,51 +33,33 @@ func (u units) Restart(ctx context.Context, name string, wait bool) error {
 // twice has the same effect as once.
 func (u units) Reload(ctx context.Context) error {
 	err := u.callBus(ctx, u.bus.Reload)
-	if errors.Is(err, errNoBridge) {
-		err = u.runSystemctl(ctx, "daemon-reload")
-	}
 	return u.wrapError("reload", "", err)
 }
 
 func (u units) Mask(ctx context.Context, name string, runtime bool) error {
 	err := u.callBus(ctx, func(ctx context.Context) error { return u.bus.Mask(ctx, name, runtime) })
-	if errors.Is(err, errNoBridge) {
-		err = u.systemctlMask(ctx, "mask", name, runtime)
-	}
 	return u.wrapError("mask", "", err)
 }
 
 func (u units) Unmask(ctx context.Context, name string, runtime bool) error {
 	err := u.callBus(ctx, func(ctx context.Context) error { return u.bus.Unmask(ctx, name, runtime) })
-	if errors.Is(err, errNoBridge) {
-		err = u.systemctlMask(ctx, "unmask", name, runtime)
-	}
 	return u.wrapError("unmask", "", err)
 }
 
 func (u units) Enable(ctx context.Context, name string) error {
 	err := u.callBus(ctx, func(ctx context.Context) error { return u.bus.Enable(ctx, name) })
-	if errors.Is(err, errNoBridge) {
-		err = u.runSystemctl(ctx, "enable", "--", name)
-	}
 	return u.wrapError("enable", "", err)
 }
 
 // Hold implements conn.Holder.
 func (u units) Hold(ctx context.Context, name string) error {
 	err := u.callBus(ctx, func(ctx context.Context) error { return u.bus.Hold(ctx, name) })
-	if errors.Is(err, errNoBridge) {
-		err = fmt.Errorf("%w: %w", conn.ErrUnsupported, err)
-	}
 	return u.wrapError("hold", "", err)
 }
 
 // Release implements conn.Holder.
 func (u units) Release(ctx context.Context, name string) error {
 	err := u.callBus(ctx, func(ctx context.Context) error { return u.bus.Release(ctx, name) })
-	if errors.Is(err, errNoBridge) {
-		err = nil // the hold ends by itself
-	}
 	return u.wrapError("release", "", err)
 }
 
@@ -88,12 +69,6 @@ func (u units) runJob(ctx context.Context, what, name string, wait bool) error {
 	for attempt := 0; ; attempt++ {
 		if err := u.OpenBus(ctx); err != nil {
 			return err
-		}
-		if u.bus.noBridge.Load() {
-			if _, err := u.Unit(ctx, name); err != nil {
-				return err
-			}
-			return u.wrapError(what, "", u.systemctlJob(ctx, what, name, wait))
 		}
 		before, err := u.bus.ReadAndRun(ctx, what, name, wait)
 		if errors.Is(err, conn.ErrOutcomeUnknown) && ctx.Err() == nil {
@@ -165,9 +140,6 @@ func (h *Host) Unit(ctx context.Context, name string) (conn.Unit, error) {
 		u, err = h.bus.Unit(ctx, name)
 		return err
 	})
-	if errors.Is(err, errNoBridge) {
-		u, err = h.systemctlShow(ctx, name)
-	}
 	if errors.Is(err, conn.ErrOutcomeUnknown) && ctx.Err() == nil {
 		err = fmt.Errorf("%w: %w", conn.ErrUnreachable, errBusLost) // the outcome does not matter, since nothing was changed
 	}

@@ -146,12 +146,12 @@ func parseUnit(name string, p map[string]any) conn.Unit {
 		FragmentPath:     property[string](p, "FragmentPath"),
 		DropInPaths:      property[[]string](p, "DropInPaths"),
 		Environment:      property[[]string](p, "Environment"),
-		TimeoutStart:     Timeout(property[uint64](p, "TimeoutStartUSec")),
+		TimeoutStart:     toTimeout(property[uint64](p, "TimeoutStartUSec")),
 	}
 	if id := property[[]byte](p, "InvocationID"); len(id) == 16 {
 		u.InvocationID = hex.EncodeToString(id)
 	} else {
-		u.InvocationID = InvocationByTime(u.ActiveState, property[uint64](p, "ExecMainStartTimestampMonotonic"))
+		u.InvocationID = invocationByTime(u.ActiveState, property[uint64](p, "ExecMainStartTimestampMonotonic"))
 	}
 	for _, command := range property[[][]any](p, "ExecStart") { // path, argv, …
 		if len(command) > 1 {
@@ -170,18 +170,18 @@ func parseUnit(name string, p map[string]any) conn.Unit {
 	return u
 }
 
-// InvocationByTime returns what identifies a start where systemd has no InvocationID, which came
+// invocationByTime returns what identifies a start where systemd has no InvocationID, which came
 // with version 232: the time in microseconds since boot at which its main process was started.
 // As with an InvocationID, a unit that is inactive has none.
-func InvocationByTime(activeState string, started uint64) string {
+func invocationByTime(activeState string, started uint64) string {
 	if started == 0 || activeState == "inactive" {
 		return ""
 	}
 	return fmt.Sprintf("%032x", started)
 }
 
-// Timeout converts a limit of systemd. Its "infinity" becomes zero.
-func Timeout(microseconds uint64) time.Duration {
+// toTimeout converts a limit of systemd. Its "infinity" becomes zero.
+func toTimeout(microseconds uint64) time.Duration {
 	if microseconds > math.MaxInt64/1000 {
 		return 0
 	}
