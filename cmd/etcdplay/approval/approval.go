@@ -29,19 +29,10 @@ func Command(hash string) string {
 
 // Sign approves the plan with this hash. If key presents a certificate, the approval has it.
 func Sign(hash string, key ssh.Signer) (planfile.Signature, error) {
-	public, err := ssh.ParsePublicKey(key.PublicKey().Marshal()) // an agent has a type of its own
+	s, err := sshsig.Sign(strings.NewReader(Text(hash)), key, sshsig.HashSHA512, Namespace)
 	if err != nil {
 		return planfile.Signature{}, err
 	}
-	signer, ok := key.(ssh.AlgorithmSigner)
-	if !ok {
-		return planfile.Signature{}, fmt.Errorf("the key %s cannot choose its algorithm", ssh.FingerprintSHA256(public))
-	}
-	s, err := sshsig.Sign(strings.NewReader(Text(hash)), plainSigner{signer, withoutCertificate(public)}, sshsig.HashSHA512, Namespace)
-	if err != nil {
-		return planfile.Signature{}, err
-	}
-	s.PublicKey = public
 	return newSignature(s), nil
 }
 
@@ -70,10 +61,6 @@ func Verify(hash string, a planfile.Signature) (ssh.PublicKey, error) {
 	if s.Namespace != Namespace {
 		return nil, fmt.Errorf("the signature has the namespace %q, and not %s; sign with `%s`", s.Namespace, Namespace, Command(hash))
 	}
-	// The library checks that for plain keys only.
-	if s.Signature.Format == ssh.KeyAlgoRSA {
-		return nil, errors.New("the signature uses SHA-1, which is not secure")
-	}
 	if err := sshsig.Verify(strings.NewReader(Text(hash)), s, s.PublicKey, s.HashAlgorithm, Namespace); err != nil {
 		if strings.HasPrefix(s.Signature.Format, "sk-") {
 			return nil, fmt.Errorf("the signature is not for this plan, or the hardware key was not touched (%w); a key with no-touch-required cannot approve. Sign with `%s`", err, Command(hash))
@@ -86,15 +73,6 @@ func Verify(hash string, a planfile.Signature) (ssh.PublicKey, error) {
 func newSignature(s *sshsig.Signature) planfile.Signature {
 	return planfile.Signature{Key: strings.TrimSpace(string(ssh.MarshalAuthorizedKey(s.PublicKey))), Signature: string(sshsig.Armor(s))}
 }
-
-// plainSigner signs as the key of a certificate: the library chooses a secure algorithm for plain
-// RSA keys only.
-type plainSigner struct {
-	ssh.AlgorithmSigner
-	key ssh.PublicKey
-}
-
-func (s plainSigner) PublicKey() ssh.PublicKey { return s.key }
 
 func withoutCertificate(key ssh.PublicKey) ssh.PublicKey {
 	if cert, ok := key.(*ssh.Certificate); ok {

@@ -67,9 +67,9 @@ func (s *Signers) People(at time.Time) int {
 		if l.check(at) != nil {
 			continue
 		}
-		if !l.authority {
+		if !l.CertAuthority {
 			if len(l.accepted()) > 0 {
-				all = append(all, s.withAllNames(person{}, l.key))
+				all = append(all, s.withAllNames(person{}, l.Key))
 			}
 			continue
 		}

@@ -8,11 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hiddeco/sshsig/allowedsigners"
 	"golang.org/x/crypto/ssh"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // Signers is a file that says who may sign with which key, as ALLOWED SIGNERS of ssh-keygen(1)
@@ -23,15 +24,7 @@ type Signers struct {
 }
 
 // signerLine is one line of the file.
-type signerLine struct {
-	number     int
-	names      []string // patterns; those with an exclamation mark are excluded
-	key        ssh.PublicKey
-	authority  bool     // the key signs certificates
-	namespaces []string // patterns; nil means all
-	after      time.Time
-	before     time.Time // zero if there is no limit
-}
+type signerLine struct{ *allowedsigners.Entry }
 
 // ReadSigners reads the text of such a file. As with ssh-keygen, a line that cannot be used is
 // left out; a warning says why.
@@ -43,16 +36,15 @@ func ReadSigners(file string, text []byte) (*Signers, engine.Diagnostics) {
 		number++
 		start := at
 		at += len(raw)
-		line := strings.TrimPrefix(string(raw), "\ufeff")
-		line = strings.Trim(line, " \t\r\n")
+		line := strings.Trim(strings.TrimPrefix(string(raw), "\ufeff"), " \t\r\n") // files that were joined have several byte order marks
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		l, problem := readSignerLine(line)
-		if problem != "" {
+		entry, err := parseLine(line)
+		if err != nil {
 			begin := start + bytes.Index(raw, []byte(line))
 			found = append(found, engine.Diagnostic{
-				Severity: engine.Warning, Summary: "Signer ignored", Detail: problem,
+				Severity: engine.Warning, Summary: "Signer ignored", Detail: explainLine(err),
 				Subject: &engine.Range{
 					File:  file,
 					Start: engine.Pos{Line: number, Column: 1, Byte: begin}, End: engine.Pos{Line: number, Column: 1 + len(line), Byte: begin + len(line)},
@@ -60,92 +52,41 @@ func ReadSigners(file string, text []byte) (*Signers, engine.Diagnostics) {
 			})
 			continue
 		}
-		l.number = number
-		s.lines = append(s.lines, l)
+		entry.Line = number
+		s.lines = append(s.lines, signerLine{entry})
 	}
 	return s, found
 }
 
-// readSignerLine reads names, options and key. problem says in full sentences why the line cannot
-// be used; it is "" if it can.
-func readSignerLine(line string) (l signerLine, problem string) {
-	names, rest, problem := cutNames(line)
-	if problem != "" {
-		return l, problem
-	}
-	l.names = strings.Split(names, ",")
-	key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(rest))
-	if err != nil {
-		if _, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line)); err == nil {
-			return l, "The line has a key, but does not say whose it is. Write a name before the key, such as ops@example.com."
-		}
-		return l, "After the name there is no key that etcdplay can read. Copy the whole line of the person's .pub file there. Spaces in options must be in quotes."
-	}
-	l.key = key
-	for _, o := range options {
-		if problem := l.readOption(o); problem != "" {
-			return l, problem
-		}
-	}
-	if !l.after.IsZero() && !l.before.IsZero() && !l.after.Before(l.before) {
-		return l, "valid-before is not later than valid-after, so the key would never be valid."
-	}
-	return l, ""
+// parseLine reads a line that is neither empty nor a comment.
+func parseLine(line string) (*allowedsigners.Entry, error) {
+	// The library takes a NUL for the end of the line and a CR for a space. Neither may make a damaged line valid.
+	line, _, _ = strings.Cut(strings.ReplaceAll(line, "\x00", "\uFFFD"), "\r")
+	entry, _, err := allowedsigners.Parse([]byte(timeOption.ReplaceAllStringFunc(line, inUTC)), nil)
+	return entry, err
 }
 
-// cutNames separates the first field, which can have quotes.
-func cutNames(line string) (names, rest, problem string) {
-	i := strings.IndexAny(line, " \t\"")
-	if i < 0 {
-		return "", "", "There is no key after the name. Copy the whole line of the person's .pub file there."
-	}
-	names, rest = line[:i], line[i:]
-	if line[i] == '"' {
-		quoted, after, closed := strings.Cut(line[i+1:], `"`)
-		if !closed {
-			return "", "", "A quote is not closed."
-		}
-		names, rest = names+quoted, after
-	}
-	return names, strings.TrimLeft(rest, " \t"), ""
+// explainLine says in full sentences why a line cannot be used, and what to write.
+func explainLine(err error) string {
+	cause := strings.TrimPrefix(err.Error(), allowedsigners.ErrMalformedEntry.Error()+": ")
+	return fmt.Sprintf("The line cannot be read: %s. Write a name such as ops@example.com, then any options, then the whole line of the person's .pub file. "+
+		`The options are cert-authority, namespaces="...", valid-after="TIME" and valid-before="TIME", with commas between them. `+
+		"TIME is YYYYMMDD, YYYYMMDDHHMM or YYYYMMDDHHMMSS, with a Z at the end for UTC.", cause)
 }
 
-// signerOptions are the options of a line.
-func signerOptions() []string {
-	return []string{"cert-authority", "namespaces", "valid-after", "valid-before"}
-}
+var timeOption = lazyregexp.New(`(?i)valid-(?:after|before)="[^"]*"`)
 
-func (l *signerLine) readOption(o string) (problem string) {
-	name, value, hasValue := strings.Cut(o, "=")
-	name = strings.ToLower(name)
-	switch {
-	case !slices.Contains(signerOptions(), name):
-		return fmt.Sprintf("There is no option %q. The options are %s, with commas between them.%s", name, strings.Join(signerOptions(), ", "), diag.DidYouMean(name, signerOptions()))
-	case name == "cert-authority" && hasValue:
-		return "cert-authority takes no value. Remove what follows it."
-	case name == "cert-authority":
-		l.authority = true
-		return ""
-	case len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"':
-		return fmt.Sprintf("The value of %s must be in quotes: %s=\"...\".", name, name)
-	}
-	value = strings.ReplaceAll(value[1:len(value)-1], `\"`, `"`)
-	limit := &l.after
-	switch {
-	case name == "namespaces" && l.namespaces != nil, name == "valid-after" && !l.after.IsZero(), name == "valid-before" && !l.before.IsZero():
-		return name + " is given twice. Remove one of the two."
-	case name == "namespaces":
-		l.namespaces = strings.Split(value, ",")
-		return ""
-	case name == "valid-before":
-		limit = &l.before
-	}
+// inUTC rewrites an option with a time so that the library reads exactly that time, or refuses the line. By itself, the
+// library takes 31 February for a day in March, moves local times by the hour of daylight saving, and refuses the
+// suffix UTC and times up to 1970.
+func inUTC(option string) string {
+	name, value, _ := strings.Cut(option, "=")
+	value = strings.Trim(value, `"`)
 	t, ok := parseTime(value)
 	if !ok {
-		return fmt.Sprintf("%s=%q is not a time. Write YYYYMMDD, YYYYMMDDHHMM or YYYYMMDDHHMMSS, with a Z at the end for UTC.", name, value)
+		return name + `="` + value + `?"`
 	}
-	*limit = t
-	return ""
+	return name + `="` + time.Unix(max(t.Unix(), 1), 0).UTC().Format("20060102150405Z") + `"`
 }
 
 // parseTime reads a time as ssh-keygen does: in the time zone of this machine, unless it ends in Z or UTC.
@@ -177,14 +118,14 @@ type person struct {
 func (s *Signers) find(key ssh.PublicKey, at time.Time) (person, error) {
 	problem := fmt.Errorf("%s does not have this key", s.File)
 	for _, l := range s.lines {
-		if l.authority && !isCertificateOf(key, l.key) || !l.authority && !equal(key, l.key) {
+		if !l.isFor(key) {
 			continue
 		}
 		p, err := l.person(key, at)
 		if err == nil {
 			return s.withAllNames(p, key), nil
 		}
-		problem = fmt.Errorf("%s line %d: %w", s.File, l.number, err)
+		problem = fmt.Errorf("%s line %d: %w", s.File, l.Line, err)
 	}
 	return person{}, problem
 }
@@ -196,14 +137,22 @@ func (s *Signers) withAllNames(p person, key ssh.PublicKey) person {
 	p.key, p.names = ssh.FingerprintSHA256(plain), slices.Clone(p.names)
 	for _, l := range s.lines {
 		switch {
-		case !l.authority && equal(plain, l.key):
+		case !l.CertAuthority && equal(plain, l.Key):
 			p.names = append(p.names, l.accepted()...)
-		case l.authority && isCertificateOf(key, l.key):
+		case l.CertAuthority && isCertificateOf(key, l.Key):
 			p.names = append(p.names, l.acceptedOf(key.(*ssh.Certificate))...)
 		}
 	}
 	p.names = lists.Union(p.names)
 	return p
+}
+
+// isFor reports whether the line has the key, or the CA that has certified it.
+func (l *signerLine) isFor(key ssh.PublicKey) bool {
+	if l.CertAuthority {
+		return isCertificateOf(key, l.Key)
+	}
+	return equal(key, l.Key)
 }
 
 func isCertificateOf(key, authority ssh.PublicKey) bool {
@@ -217,7 +166,7 @@ func (l *signerLine) person(key ssh.PublicKey, at time.Time) (person, error) {
 		return person{}, err
 	}
 	names := l.accepted()
-	if cert, ok := key.(*ssh.Certificate); ok && l.authority {
+	if cert, ok := key.(*ssh.Certificate); ok && l.CertAuthority {
 		var err error
 		if names, err = l.certified(cert, at); err != nil {
 			return person{}, err
@@ -229,45 +178,47 @@ func (l *signerLine) person(key ssh.PublicKey, at time.Time) (person, error) {
 	return person{name: names[0], names: names}, nil
 }
 
-// check returns why the line is not for plans at that time.
+// check returns why the line is not for plans at that time. Authorize of allowedsigners needs a name, and a line
+// may have only patterns.
 func (l *signerLine) check(at time.Time) error {
 	const when = "2006-01-02 15:04:05Z"
 	switch {
-	case l.namespaces != nil && !accepts(l.namespaces, Namespace):
-		return fmt.Errorf("the key is only for %s; add %s to its namespaces", strings.Join(l.namespaces, ", "), Namespace)
-	case at.Before(l.after):
-		return fmt.Errorf("the key is not valid before %s", l.after.UTC().Format(when))
-	case !l.before.IsZero() && at.Truncate(time.Second).After(l.before):
-		return fmt.Errorf("the key has expired at %s", l.before.UTC().Format(when))
+	case l.Namespaces != nil && !accepts(l.Namespaces, Namespace):
+		return fmt.Errorf("the key is only for %s; add %s to its namespaces", strings.Join(l.Namespaces, ", "), Namespace)
+	case at.Before(l.ValidAfter):
+		return fmt.Errorf("the key is not valid before %s", l.ValidAfter.UTC().Format(when))
+	case !l.ValidBefore.IsZero() && at.Truncate(time.Second).After(l.ValidBefore):
+		return fmt.Errorf("the key has expired at %s", l.ValidBefore.UTC().Format(when))
 	}
 	return nil
 }
 
 // accepted returns the names of the line without those that it excludes.
 func (l *signerLine) accepted() []string {
-	return slices.DeleteFunc(slices.Clone(l.names), func(n string) bool {
+	return slices.DeleteFunc(slices.Clone(l.Principals), func(n string) bool {
 		if hasWildcard(n) { // some names that fit it may be excluded, and others not
-			return n[0] == '!' || slices.Contains(l.names, "!"+n) || slices.Contains(l.names, "!*")
+			return n[0] == '!' || slices.Contains(l.Principals, "!"+n) || slices.Contains(l.Principals, "!*")
 		}
-		return n == "" || n[0] == '!' || !accepts(l.names, n)
+		return n == "" || n[0] == '!' || !accepts(l.Principals, n)
 	})
 }
 
 // acceptedOf returns the names in a certificate that the line accepts.
 func (l *signerLine) acceptedOf(cert *ssh.Certificate) []string {
 	return slices.DeleteFunc(slices.Clone(cert.ValidPrincipals), func(name string) bool {
-		return name == "" || hasWildcard(name) || !accepts(l.names, name)
+		return name == "" || hasWildcard(name) || !accepts(l.Principals, name)
 	})
 }
 
-// certified is acceptedOf for a certificate that is valid at that time.
+// certified is acceptedOf for a certificate that is valid at that time. Authorize of allowedsigners would also accept an
+// end of validity that overflows, and its errors name the line a second time.
 func (l *signerLine) certified(cert *ssh.Certificate, at time.Time) ([]string, error) {
 	if cert.CertType != ssh.UserCert {
 		return nil, errors.New("the certificate is a host certificate, not a user certificate")
 	}
 	names := l.acceptedOf(cert)
 	if len(names) == 0 {
-		return nil, fmt.Errorf("the certificate is for %q, and the line accepts %s", cert.ValidPrincipals, strings.Join(l.names, ","))
+		return nil, fmt.Errorf("the certificate is for %q, and the line accepts %s", cert.ValidPrincipals, strings.Join(l.Principals, ","))
 	}
 	// These options restrict logins.
 	c := ssh.CertChecker{Clock: func() time.Time { return at }, SupportedCriticalOptions: []string{"force-command", "source-address", "verify-required"}}

@@ -72,15 +72,15 @@ func TestLines(t *testing.T) {
 		{signer: "host's", line: `alice@example.com cert-authority CA`},
 		{signer: "restricted", line: `alice@example.com cert-authority CA`, by: "alice@example.com"},
 
-		{signer: "key", line: `KEY`, left: "whose it is"},
-		{signer: "key", line: `alice@example.com`, left: "no key after the name"},
+		{signer: "key", line: `KEY`, left: "Write a name"},
+		{signer: "key", line: `alice@example.com`, left: "missing key"},
 		{signer: "key", line: `"alice@example.com KEY`, left: "quote"},
-		{signer: "key", line: `alice@example.com ssh-ed25519 AAAA`, left: "no key that etcdplay can read"},
-		{signer: "key", line: `alice@example.com namespace="x" KEY`, left: `Did you mean "namespaces"?`},
-		{signer: "key", line: `alice@example.com namespaces=x KEY`, left: "in quotes"},
-		{signer: "key", line: `alice@example.com valid-before="tomorrow" KEY`, left: "not a time"},
-		{signer: "key", line: `alice@example.com valid-before="20200101",valid-after="20210101" KEY`, left: "never be valid"},
-		{signer: "key", line: `alice@example.com namespaces="a",namespaces="b" KEY`, left: "given twice"},
+		{signer: "key", line: `alice@example.com ssh-ed25519 AAAA`, left: "invalid key"},
+		{signer: "key", line: `alice@example.com namespace="x" KEY`, left: `unknown option "namespace"`},
+		{signer: "key", line: `alice@example.com namespaces=x KEY`, left: "missing start quote"},
+		{signer: "key", line: `alice@example.com valid-before="tomorrow" KEY`, left: "invalid time"},
+		{signer: "key", line: `alice@example.com valid-before="20200101",valid-after="20210101" KEY`, left: "is not after"},
+		{signer: "key", line: `alice@example.com namespaces="a",namespaces="b" KEY`, left: "multiple"},
 	} {
 		line := strings.NewReplacer("KEY", f.read("alice.pub"), "OTHER", f.read("other.pub"), "CA", f.read("ca.pub")).Replace(row.line)
 		text := "# people\r\n\n" + line + "\n"
@@ -101,6 +101,27 @@ func TestLines(t *testing.T) {
 		}
 		if err := f.accepted(text, name, signed[row.signer]); (err == nil) != (row.by != "") {
 			t.Errorf("%s of %s: want by %q, and ssh-keygen says: %v", row.line, row.signer, row.by, err)
+		}
+	}
+}
+
+// TestLinesBeyondLibrary has the lines that the library alone would read otherwise.
+func TestLinesBeyondLibrary(t *testing.T) {
+	f := newFolder(t)
+	f.newKey("alice", "-t", "ed25519")
+	key := strings.Join(strings.Fields(f.read("alice.pub"))[:2], " ")
+	for line, people := range map[string]int{
+		`alice valid-before="20990101UTC" KEY`: 1,
+		`alice valid-after="19700101Z" KEY`:    1,
+		`alice KEY valid-before="soon"`:        1,
+		`alice valid-before="20990231Z" KEY`:   0,
+		`alice valid-after="20200100" KEY`:     0,
+		"alice KEY\x00":                        0,
+		"alice\rKEY":                           0,
+	} {
+		all, found := ReadSigners("allowed", []byte(strings.Replace(line, "KEY", key, 1)+"\n"))
+		if got := all.People(time.Now()); got != people || len(found) != 1-people {
+			t.Errorf("%q: got %d people and %+v, want %d", line, got, found, people)
 		}
 	}
 }
