@@ -217,7 +217,7 @@ func (a *assigner) assignFile(path string) {
 		}
 		if err != nil {
 			code, summary := diag.VariableValue, "Unsuitable value for variable"
-			if hosts := (unknownHostError{}); errors.As(err, &hosts) {
+			if _, ok := errors.AsType[unknownHostError](err); ok {
 				code, summary = diag.UnknownHost, "Unknown host"
 			}
 			a.add(diag.New(code, summary, at.Expr.Range(), diag.Place{}, "%s", eval.Sentence(err.Error())))

@@ -87,10 +87,10 @@ func lastLine(dir string) (payload []byte, ok bool) {
 		return nil, err == nil
 	}
 	text, whole := bytes.CutSuffix(end, []byte("\n"))
-	at := bytes.LastIndexByte(text, '\n')
-	if !whole || at < 0 {
+	_, last, hasSeveral := bytes.CutLast(text, []byte("\n"))
+	if !whole || !hasSeveral {
 		return nil, false
 	}
-	parts := bytes.SplitN(text[at+1:], []byte(" "), 3)
+	parts := bytes.SplitN(last, []byte(" "), 3)
 	return parts[len(parts)-1], true
 }

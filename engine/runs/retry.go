@@ -202,6 +202,6 @@ func mayRetry(ctx context.Context, err error) bool {
 			return false
 		}
 	}
-	var ds engine.Diagnostics
-	return !errors.As(err, &ds)
+	_, hasFindings := errors.AsType[engine.Diagnostics](err)
+	return !hasFindings
 }

@@ -115,8 +115,7 @@ func withBrackets(s string) string {
 	if strings.Count(hostport, ":") < 2 || strings.ContainsAny(hostport, "[@") {
 		return ""
 	}
-	i := strings.LastIndexByte(hostport, ':')
-	host, port := hostport[:i], hostport[i+1:]
+	host, port, _ := strings.CutLast(hostport, ":")
 	if _, err := netip.ParseAddr(host); err != nil { // there is no port
 		host, port = hostport, peerPort
 	}

@@ -67,7 +67,7 @@ func readObject(ctx context.Context, l engine.Look, p engine.BackupPlace, b Back
 // explainKeys returns err, or what to do if it says that no key decrypts the backup. unread is that of
 // identitiesFor.
 func explainKeys(err error, b Backup, unread error) error {
-	if other := new(age.NoIdentityMatchError); errors.As(err, &other) {
+	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
 		err = fmt.Errorf("it is encrypted for other keys than those in identity_files; add a file with the private key for %s", strings.Join(b.Recipients, " or "))
 		if unread != nil {
 			err = fmt.Errorf("%w. Not read: %w", err, unread)

@@ -95,7 +95,7 @@ func (t registryV2) create(ctx context.Context, size int) error {
 		return err
 	}
 	_, err = api.Set(ctx, key+"/_config/size", strconv.Itoa(size), &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist})
-	if e := (clientv2.Error{}); errors.As(err, &e) && e.Code == clientv2.ErrorCodeNodeExist {
+	if e, ok := errors.AsType[clientv2.Error](err); ok && e.Code == clientv2.ErrorCodeNodeExist {
 		return errTokenExists
 	}
 	return t.explainError(err)
@@ -103,7 +103,7 @@ func (t registryV2) create(ctx context.Context, size int) error {
 
 // explainError returns the cause of an error that the client hides.
 func (t registryV2) explainError(err error) error {
-	if e := (*clientv2.ClusterError)(nil); errors.As(err, &e) {
+	if e, ok := errors.AsType[*clientv2.ClusterError](err); ok {
 		return t.explainTLS(errors.Join(e.Errors...))
 	}
 	if errors.Is(err, clientv2.ErrInvalidJSON) {

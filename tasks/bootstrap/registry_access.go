@@ -89,10 +89,10 @@ func readAuthorities(ctx context.Context, h conn.Reader, file *string) (*x509.Ce
 
 // explainTLS adds the remedy to an error of TLS.
 func (l registryAccess) explainTLS(err error) error {
-	if stranger := (x509.UnknownAuthorityError{}); errors.As(err, &stranger) {
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return fmt.Errorf("%w; %s", err, l.help)
 	}
-	if alert := tls.AlertError(0); errors.As(err, &alert) {
+	if _, ok := errors.AsType[tls.AlertError](err); ok {
 		return fmt.Errorf("%w; the registry refuses the certificate in the inventory's tls block", err)
 	}
 	return err

@@ -75,7 +75,7 @@ func observeSRV(ctx context.Context, l engine.Look, a SRVArgs) (s SRVResults, er
 	// etcd uses the records of both services together.
 	for _, of := range [...]struct{ service, scheme string }{{"etcd-server-ssl", "https"}, {"etcd-server", "http"}} {
 		_, records, err := r.LookupSRV(ctx, of.service+suffix, "tcp", strings.TrimSuffix(a.Domain, ".")+".")
-		if e := (*net.DNSError)(nil); errors.As(err, &e) && e.IsNotFound {
+		if e, ok := errors.AsType[*net.DNSError](err); ok && e.IsNotFound {
 			continue
 		}
 		if err != nil {

@@ -240,15 +240,16 @@ func (a *access) readAgreedList(ctx context.Context, before listing) (listing, e
 
 // isUnavailable reports whether err is the answer of a member without a leader.
 func isUnavailable(err error) bool {
-	var r *refusalError
-	return errors.As(err, &r) && r.status == http.StatusServiceUnavailable
+	r, ok := errors.AsType[*refusalError](err)
+	return ok && r.status == http.StatusServiceUnavailable
 }
 
 // isRefusal reports whether etcd refused this program's user, or one side refused the
 // other's certificate. The member may well serve others.
 func isRefusal(err error) bool {
-	var r *refusalError
-	return etcd.CredentialsRefused(err) || errors.As(err, &r) && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
+	r, ok := errors.AsType[*refusalError](err)
+	isDenied := ok && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
+	return isDenied || etcd.CredentialsRefused(err)
 }
 
 // noAnswerError is the error if no endpoint gives an answer. errs is by endpoint.

@@ -360,7 +360,8 @@ func (s Start) layout(u conn.Unit, configured bool) (layout, dropin, envFile str
 func (s Start) memberFile() string {
 	for _, flag := range []string{"initial-advertise-peer-urls", "initial-cluster", "listen-peer-urls", "advertise-client-urls", "listen-client-urls"} {
 		if set, why := s.Setting(flag); why == "" && set.At != "" {
-			return set.At[:strings.LastIndexByte(set.At, ':')]
+			file, _, _ := strings.CutLast(set.At, ":")
+			return file
 		}
 	}
 	return ""

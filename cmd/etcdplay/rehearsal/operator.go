@@ -119,7 +119,7 @@ func (c *command) wait(follow func(Event)) (Ending, error) {
 	readErr := e.readEvents(bufio.NewReader(c.out), follow)
 	err := c.cmd.Wait()
 	e.Code, e.Text = c.cmd.ProcessState.ExitCode(), strings.TrimSpace(c.text.String())
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
+	if _, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = nil
 	}
 	if c.ctx.Err() != nil {

@@ -81,8 +81,8 @@ func (c Config) resolveWay(user, address string, port int, jump string, depth in
 		return nil, fmt.Errorf("proxy jump: there are more than %d jump hosts, or they form a loop", maxHops)
 	}
 	before, last := "", jump
-	if comma := strings.LastIndexByte(jump, ','); comma >= 0 {
-		before, last = strings.TrimSpace(jump[:comma]), jump[comma+1:]
+	if earlier, final, ok := strings.CutLast(jump, ","); ok {
+		before, last = strings.TrimSpace(earlier), final
 	}
 	user, address, port, err = splitTarget(strings.TrimSpace(last))
 	if err != nil {
@@ -221,8 +221,8 @@ func inHome(path, account string) string {
 // splitTarget splits [ssh://][user@]host[:port].
 func splitTarget(s string) (user, address string, port int, err error) {
 	s = strings.TrimPrefix(s, "ssh://")
-	if at := strings.LastIndexByte(s, '@'); at >= 0 {
-		user, s = s[:at], s[at+1:]
+	if name, rest, ok := strings.CutLast(s, "@"); ok {
+		user, s = name, rest
 	}
 	host, p, splitErr := net.SplitHostPort(s)
 	if splitErr != nil {

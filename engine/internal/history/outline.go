@@ -118,10 +118,10 @@ func hasEndLine(dir string) bool {
 		return false
 	}
 	lines, isWhole := bytes.CutSuffix(tail, []byte("\n"))
-	start := bytes.LastIndexByte(lines, '\n')
-	if !isWhole || start < 0 {
+	_, last, hasSeveral := bytes.CutLast(lines, []byte("\n"))
+	if !isWhole || !hasSeveral {
 		return false
 	}
-	payload := bytes.IndexByte(lines[start:], '{')
-	return payload >= 0 && KindOf(lines[start+payload:]) == "end"
+	payload := bytes.IndexByte(last, '{')
+	return payload >= 0 && KindOf(last[payload:]) == "end"
 }

@@ -95,8 +95,8 @@ func hasExpired(err error) bool {
 }
 
 // answerOf returns the error that the storage has answered, or a zero one.
-func answerOf(err error) (r minio.ErrorResponse) {
-	errors.As(err, &r)
+func answerOf(err error) minio.ErrorResponse {
+	r, _ := errors.AsType[minio.ErrorResponse](err)
 	return r
 }
 
@@ -109,8 +109,8 @@ func isDamaged(err error) bool {
 func isTemporary(err error) bool {
 	r := answerOf(err)
 	if r.StatusCode == 0 && r.Code == "" {
-		var name *net.DNSError
-		return isNetwork(err) && !isUntrusted(err) && (!errors.As(err, &name) || !name.IsNotFound) &&
+		name, isOfName := errors.AsType[*net.DNSError](err)
+		return isNetwork(err) && !isUntrusted(err) && (!isOfName || !name.IsNotFound) &&
 			!strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
 	}
 	switch r.Code {

@@ -45,7 +45,7 @@ func (b *Bus) Hold(ctx context.Context, unit string) error {
 		dbus.PropExecStart([]string{"/bin/sh", "-c", holdScript}, false),
 		{Name: "DefaultDependencies", Value: godbus.MakeVariant(false)},
 	}, nil)
-	if answer := (godbus.Error{}); errors.As(err, &answer) {
+	if _, ok := errors.AsType[godbus.Error](err); ok {
 		if held, herr := isHeld(ctx, c, unit); herr == nil && held { // the answer to an earlier call was lost
 			return nil
 		}

@@ -251,8 +251,8 @@ func settleSave(ctx context.Context, l engine.Look, a saveArgs, before saveState
 	case s.isSaved(a):
 		var c dbfile.Contents
 		err := snapfile.Ask(ctx, l, a.Path, "snapshot-status", snapfile.StatusRequest{Path: a.Path}, &c)
-		var said *onhost.Error
-		if errors.As(err, &said) || (err == nil && c.SHA256 != s.Record.SHA256) {
+		_, isRefused := errors.AsType[*onhost.Error](err)
+		if isRefused || (err == nil && c.SHA256 != s.Record.SHA256) {
 			return engine.Conflict, saveResults{}, nil
 		}
 		s.V2Keys = before.V2Keys

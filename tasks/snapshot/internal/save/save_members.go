@@ -132,8 +132,8 @@ const patience = 30 * time.Second
 
 // isFileError reports whether the file could not be written, which another member does not change.
 func isFileError(err error) bool {
-	var file *fs.PathError
-	return errors.As(err, &file) || errors.Is(err, localdisk.ErrNoSpace)
+	_, isOfFile := errors.AsType[*fs.PathError](err)
+	return isOfFile || errors.Is(err, localdisk.ErrNoSpace)
 }
 
 // saveFirst saves the first member that can be saved. The error is that of the last one.

@@ -284,7 +284,7 @@ func endCheck(ui *console.Console, f checkFlags, err error) error {
 	}
 	if ui.Nagios {
 		text := exit.Sentence(err)
-		if usage := new(exit.UsageError); errors.As(err, &usage) {
+		if usage, ok := errors.AsType[*exit.UsageError](err); ok {
 			text = usage.Text
 		}
 		ui.Screen.Print(render.NagiosUnknown(text))

@@ -120,7 +120,7 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 	r.result.Findings = append(r.result.Findings, compareSpace()...)
 	run, recordErr := here.Site.OpenRun()
 	ui.Notice("rehearsal", "", "The rehearsal has ended. Removing its sandbox; "+r.describeContacts(pb, run))
-	if refused := (*exit.ShownError)(nil); errors.As(err, &refused) && len(refused.Failed) > 0 {
+	if refused, ok := errors.AsType[*exit.ShownError](err); ok && len(refused.Failed) > 0 {
 		r.result.Status = runs.Refused
 		for _, d := range refused.Failed {
 			r.addFinding(findingOf(d))
