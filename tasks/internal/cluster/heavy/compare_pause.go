@@ -9,7 +9,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
@@ -131,7 +130,7 @@ func (k *comparer) warnOfPause(cause error) {
 	k.Look.Warn("Each member pauses while it computes a hash, and clients may lose leases", fmt.Sprintf(
 		"The job has to compare the members' data. One member after the other computes HashKV for that, and answers no client meanwhile, "+
 			"for up to about %s on a slow disk. Snapshots would cause no pause, but %s.",
-		progress.FormatDuration(longest.Round(time.Second)), prose.OneLine(cause.Error())))
+		prose.Duration(longest.Round(time.Second)), prose.OneLine(cause.Error())))
 }
 
 // awaitEarlierHashes waits until no member is hashing.

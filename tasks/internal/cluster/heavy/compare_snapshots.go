@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
@@ -250,7 +251,7 @@ func (c *snapshotComparison) noteProgress(ctx context.Context, m world.Member, r
 	needed := time.Duration(float64(took) * float64(c.total-done) / float64(max(done, 1)))
 	isSampled := took > min(max(deadline.Sub(c.begun)/10, sampleTime), longestSample)
 	if isSampled && needed > time.Until(deadline) {
-		return fmt.Errorf("that takes about %s more, and the time is too short", progress.FormatDuration(needed.Round(time.Second)))
+		return fmt.Errorf("that takes about %s more, and the time is too short", prose.Duration(needed.Round(time.Second)))
 	}
 	return nil
 }

@@ -17,9 +17,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 )
 
 // A member keeps a transaction open while it sends a snapshot. Until that ends, each write takes new pages, and a
@@ -252,14 +252,14 @@ func (a *attempt) chooseNextLimit() time.Duration {
 }
 
 func (a *attempt) explain() error {
-	cause := fmt.Sprintf("the snapshot has not arrived within %s", progress.FormatDuration(a.limit.Round(100*time.Millisecond)))
+	cause := fmt.Sprintf("the snapshot has not arrived within %s", prose.Duration(a.limit.Round(100*time.Millisecond)))
 	switch {
 	case a.hasUsedRoom:
 		cause = "clients have filled half of the remaining space during the snapshot"
 	case a.last.took >= shortestSample && a.last.growth > 0:
 		perSecond := int64(float64(a.last.growth) / a.last.took.Seconds())
 		cause = fmt.Sprintf("the snapshot takes about %s, and the database grows by %s/s meanwhile",
-			progress.FormatDuration(a.last.estimateTotal().Round(time.Second)+time.Second), size.Format(perSecond))
+			prose.Duration(a.last.estimateTotal().Round(time.Second)+time.Second), size.Format(perSecond))
 	}
 	return engine.Tag(fmt.Errorf("the snapshot was given up to prevent the alarm NOSPACE: the member uses %s of its quota of %s, and %s. "+
 		"Free up space with %s, raise the quota with %s, or try again from a machine near the members when clients write less",

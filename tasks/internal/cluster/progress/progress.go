@@ -84,6 +84,3 @@ func (r Report) describeTimeLeft() string {
 	}
 	return ", which will take about " + prose.Duration(time.Duration(float64(r.Left)/r.PerSecond+1)*time.Second) + " more"
 }
-
-// FormatDuration is prose.Duration.
-func FormatDuration(d time.Duration) string { return prose.Duration(d) }
