@@ -283,7 +283,7 @@ func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetch
 	}
 	planned := engine.Planned{Evidence: true, Summary: f.describe() + ", from " + f.Place}
 	if f.Built != nil {
-		planned.Summary = fmt.Sprintf("%s, %s, built from the continuous backup", moment{f.Built.Revision, f.Built.Time}, keyCount(f.Built.Keys))
+		planned.Summary = fmt.Sprintf("%s, %s, built from the continuous backup", moment{revision: f.Built.Revision, time: f.Built.Time}, keyCount(f.Built.Keys))
 		planned.Details = f.listFacts()
 	}
 	if m, _ := parseMoment(a.At); !m.time.IsZero() { // without at there is no time

@@ -16,7 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
 )
 
-var someFiles = []hostFile{{"node1", conn.Info{Path: "/etc/kubernetes/pki/ca.key", Mode: 0o600}, []byte("the key")}}
+var someFiles = []hostFile{{host: "node1", info: conn.Info{Path: "/etc/kubernetes/pki/ca.key", Mode: 0o600}, content: []byte("the key")}}
 
 // TestFilesWithTar takes the way that the documentation has for a machine without etcdplay.
 func TestFilesWithTar(t *testing.T) {

@@ -131,7 +131,7 @@ func (c *collection) add(ctx context.Context, name string, info conn.Info, depth
 	}
 	content, err := c.from.ReadFile(ctx, info.Path)
 	info.Path = name
-	c.files = append(c.files, hostFile{c.host, info, content})
+	c.files = append(c.files, hostFile{host: c.host, info: info, content: content})
 	return err
 }
 

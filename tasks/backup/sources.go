@@ -140,7 +140,7 @@ func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (rema
 	if isOvertaken {
 		return remarks
 	}
-	return append(remarks, describeGain(*gain)+", which you can restore with "+advice.Inline(a.spellCommand(all, gain.Source)...))
+	return append(remarks, describeGain(*gain)+", which you can restore with "+advice.Inline(spellRestore(all, gain.Source, a.Lost, a.Serves)...))
 }
 
 // crossesLoss reports whether the members have writes of a later history than the chosen source. A file does not say of
@@ -160,15 +160,16 @@ func describeGain(g sources.Gain) string {
 	return fmt.Sprintf("%s has %s", g.Title, prose.Count(int(g.Revisions), "more revision"))
 }
 
-func (a sourcesArgs) spellCommand(all sources.List, s sources.Source) []string {
+// spellRestore returns the arguments of the command that restores a source.
+func spellRestore(all sources.List, s sources.Source, lostHosts []string, hasQuorum bool) []string {
 	if s.Kind == sources.Backup {
 		s.Latest = "" // that would pass over a backup which is small or not verified
 	}
 	vars := all.Spell(s)
-	if len(a.Lost) > 0 {
-		vars = append(vars, "lost="+strings.Join(a.Lost, ","))
+	if len(lostHosts) > 0 {
+		vars = append(vars, "lost="+strings.Join(lostHosts, ","))
 	}
-	if a.Serves {
+	if hasQuorum {
 		vars = append(vars, "even_if_healthy=true")
 	}
 	words := []string{"run", s.Playbook}
@@ -189,7 +190,7 @@ func (a *Account) DescribeGain(b Backup) (clause string, command []string) {
 	if gain == nil {
 		return "", nil
 	}
-	return describeGain(*gain), sourcesArgs{}.spellCommand(a.List, gain.Source)
+	return describeGain(*gain), spellRestore(a.List, gain.Source, nil, false)
 }
 
 func reportSources(_ sourcesArgs, s sourcesState) sourcesResults {

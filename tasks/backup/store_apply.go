@@ -38,7 +38,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 		return storeResults{}, engine.Definite(err)
 	}
 	defer w.Close()
-	file := packedFile(a)
+	file := packedFile(a.Snapshot, a.Place)
 	object, err := packOnce(ctx, h.Look, a, s, file, p)
 	if err != nil {
 		return storeResults{}, engine.Definite(err)
@@ -47,7 +47,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err := writeObject(ctx, h.Look, w, file, r); err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
-	r.addComparisons(ctx, h, p, a)
+	addComparisons(ctx, h, &r, p, a)
 	r.Seconds, r.Stored = time.Since(h.Began).Seconds(), time.Now().UTC()
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -65,7 +65,9 @@ func writeBytes(ctx context.Context, w store.Writer, name string, content []byte
 }
 
 // packedFile returns the file next to the snapshot with what is stored in a place.
-func packedFile(a storeArgs) string { return a.Snapshot + "." + url.PathEscape(a.Place) + ".packed" }
+func packedFile(snapshot, place string) string {
+	return snapshot + "." + url.PathEscape(place) + ".packed"
+}
 
 // packOnce packs the snapshot, unless an interrupted attempt has done so.
 func packOnce(ctx context.Context, l engine.Look, a storeArgs, s storeState, file string, place engine.BackupPlace) (packed, error) {

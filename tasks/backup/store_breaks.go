@@ -28,7 +28,7 @@ func checkAcceptance(a storeArgs) error {
 const breaksTimeout = time.Minute
 
 // addComparisons completes the record of a snapshot that is stored in a destination. It cannot fail.
-func (r *Record) addComparisons(ctx context.Context, h engine.Hands, p engine.BackupPlace, a storeArgs) {
+func addComparisons(ctx context.Context, h engine.Hands, r *Record, p engine.BackupPlace, a storeArgs) {
 	l := h.Look
 	listing, cancel := context.WithTimeout(ctx, breaksTimeout)
 	defer cancel()
@@ -60,7 +60,7 @@ func findBreaks(ctx context.Context, l engine.Look, place Contents, r Record, ac
 	}
 	if loss := all.FindLoss(r.ClusterID); loss != nil && l.Warn != nil {
 		l.Warn("The cluster has lost writes", fmt.Sprintf("It does not continue its history up to %s, so %s keeps the backups from before then. Run %s.",
-			moment{loss.Revision, loss.Time}, place.Place.Name, advice.Inline("check")))
+			moment{revision: loss.Revision, time: loss.Time}, place.Place.Name, advice.Inline("check")))
 	}
 	return lists.Filter(all.ListBreaks(r.ClusterID), func(b sources.Break) bool { return b.IsAccepted || !b.IsUnconfirmed })
 }

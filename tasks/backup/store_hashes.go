@@ -154,7 +154,7 @@ func warnOfDifference(l engine.Look, c world.Cluster, d *sources.HashDifference)
 		return id
 	})
 	l.Warn("The members have different data", fmt.Sprintf("Their hashes differed at %s, so a backup from %s does not replace a good backup. Run %s.",
-		moment{d.Revision, d.Time}, prose.List(names), advice.Inline("repair")))
+		moment{revision: d.Revision, time: d.Time}, prose.List(names), advice.Inline("repair")))
 }
 
 // markSuspects sets isSuspect for the backups that were taken from a member between the last equal comparison and the one

@@ -243,7 +243,7 @@ func TestStoreAgain(t *testing.T) {
 			}); err == nil {
 				t.Fatal("stored in a file")
 			}
-			packed := packedFile(b.args())
+			packed := packedFile(b.snapshot, b.place.Name)
 			before := sumText(readText(t, packed))
 			if err := os.Remove(b.place.Directory); err != nil {
 				t.Fatal(err)

@@ -56,7 +56,7 @@ func claimSnapshot(l engine.Look, snapshot string) error {
 }
 
 // storedMark returns the empty file that says that a destination has the snapshot.
-func storedMark(a storeArgs) string { return packedFile(a) + ".stored" }
+func storedMark(snapshot, place string) string { return packedFile(snapshot, place) + ".stored" }
 
 // isOfBegin reports whether a path is one that etcd_backup_begin returns. Only then is its directory etcdplay's own.
 func isOfBegin(snapshot string) bool {
@@ -67,7 +67,7 @@ func markStored(a storeArgs) error {
 	if !isOfBegin(a.Snapshot) {
 		return nil
 	}
-	return os.WriteFile(storedMark(a), nil, 0o600)
+	return os.WriteFile(storedMark(a.Snapshot, a.Place), nil, 0o600)
 }
 
 var errNotPending = errors.New("it does not describe the snapshot of a backup")
@@ -88,7 +88,7 @@ func FindOnlyCopy(stateDir, run string) string {
 	if err != nil || len(lacking) < len(p.Recipients) {
 		return ""
 	}
-	files := lists.Map(lacking, func(place string) string { return packedFile(storeArgs{Place: place, Snapshot: p.Snapshot}) })
+	files := lists.Map(lacking, func(place string) string { return packedFile(p.Snapshot, place) })
 	if file := lists.Find(append([]string{p.Snapshot}, files...), exists); file != nil {
 		return *file
 	}
@@ -115,10 +115,9 @@ func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
 	}
 	keep := []string{snaprecord.Path(p.Snapshot), snaprecord.TrialPath(p.Snapshot), snaprecord.PackedMark(p.Snapshot)}
 	for place := range p.Recipients {
-		a := storeArgs{Place: place, Snapshot: p.Snapshot}
-		keep = append(keep, storedMark(a))
+		keep = append(keep, storedMark(p.Snapshot, place))
 		if slices.Contains(lacking, place) {
-			keep = append(keep, packedFile(a), packedFile(a)+".json")
+			keep = append(keep, packedFile(p.Snapshot, place), packedFile(p.Snapshot, place)+".json")
 		}
 	}
 	isPlainAnyway := len(p.Recipients) == 0 || slices.ContainsFunc(lacking, func(place string) bool { return len(p.Recipients[place]) == 0 })
@@ -140,7 +139,7 @@ func tidySnapshot(file string, isRunOpen bool) (stays bool, err error) {
 // listLacking returns the destinations that do not have the snapshot.
 func (p pendingBackup) listLacking() (places []string) {
 	for place := range p.Recipients {
-		if !exists(storedMark(storeArgs{Place: place, Snapshot: p.Snapshot})) {
+		if !exists(storedMark(p.Snapshot, place)) {
 			places = append(places, place)
 		}
 	}
@@ -154,7 +153,7 @@ func (p pendingBackup) packFor(places []string, sum Sum) error {
 		return err
 	}
 	for _, place := range places {
-		file := packedFile(storeArgs{Place: place, Snapshot: p.Snapshot})
+		file := packedFile(p.Snapshot, place)
 		if _, ok := findPacked(ctx, file, sum, p.Recipients[place]); !ok {
 			if _, err := pack(ctx, p.Snapshot, file, p.Recipients[place], nil, nil, func(int64) {}); err != nil {
 				return err
@@ -206,7 +205,7 @@ func reopenSnapshot(ctx context.Context, l engine.Look, snapshot string) {
 		}
 	}
 	isPacked := func(p engine.BackupPlace) bool {
-		return exists(packedFile(storeArgs{Place: p.Name, Snapshot: snapshot}))
+		return exists(packedFile(snapshot, p.Name))
 	}
 	if slices.ContainsFunc(l.Cluster.Backups, isPacked) {
 		return
@@ -219,7 +218,7 @@ func reopenSnapshot(ctx context.Context, l engine.Look, snapshot string) {
 }
 
 func reopenPacked(ctx context.Context, place engine.BackupPlace, snapshot string, want Sum) error {
-	f, err := os.Open(packedFile(storeArgs{Place: place.Name, Snapshot: snapshot}))
+	f, err := os.Open(packedFile(snapshot, place.Name))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -30,7 +31,7 @@ func IssueClient(source engine.Certificates, commonName string) (pki.Chain, cryp
 		Subject: pkix.Name{CommonName: commonName}, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
-	life := new(order).lifetime(plans.DurationOr(&source.ValidFor, 0))
+	life := cmp.Or(plans.DurationOr(&source.ValidFor, 0), year)
 	leaf, err := issue(template, life, key.Public(), issuer, caKey)
 	if err != nil {
 		return nil, nil, err

@@ -143,9 +143,11 @@ func describe(c *x509.Certificate) string {
 	return fmt.Sprintf("%q for %s; %s", c.Subject, pki.ListNames(c), strings.Join(uses, ", "))
 }
 
+// year is the lifetime of a first certificate.
+const year = 365 * 24 * time.Hour
+
 // lifetime is validFor, unless that is zero.
 func (o *order) lifetime(validFor time.Duration) time.Duration {
-	const year = 365 * 24 * time.Hour
 	if o.old == nil {
 		return cmp.Or(validFor, year)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -86,8 +87,12 @@ func FindUnfinished(ctx context.Context, l engine.Look) (run string, settings []
 	if len(others) == 0 {
 		return "", nil, err
 	}
-	s, err := observeUndo(ctx, l, undoArgs{Run: &others[0].run})
-	return others[0].run, s.Settings, err
+	l.RunID = others[0].run
+	all, _, err := findKept(ctx, l, c)
+	if err == nil {
+		_, settings, err = readChanges(ctx, l, c, all)
+	}
+	return l.RunID, settings, err
 }
 
 // left is a file that another run has changed, and whose former content it still keeps.
@@ -118,4 +123,54 @@ func rankOf(file string) int {
 		return 1
 	}
 	return 2
+}
+
+// readChanges returns how the files and the settings change when the run of l puts back what it has kept. Afterwards, c has
+// the old settings.
+func readChanges(ctx context.Context, l engine.Look, c *etcdunit.Configuration, all []kept) (diffs []engine.Diff, settings []string, err error) {
+	files, err := c.Files(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if diffs, err = readKept(ctx, l, files, all); err != nil {
+		return nil, nil, err
+	}
+	settings, err = compareKept(ctx, c, diffs)
+	return diffs, settings, err
+}
+
+// readKept returns how the files change when they are put back.
+func readKept(ctx context.Context, l engine.Look, files []etcdunit.File, all []kept) (diffs []engine.Diff, err error) {
+	for _, k := range all {
+		d := engine.Diff{Path: k.Path, Action: "remove", Removed: k.Created}
+		if f := lists.Find(files, func(f etcdunit.File) bool { return f.Path == k.Path }); f != nil {
+			d.Before, d.Exists = f.Before, f.Exists
+		}
+		if !k.Created {
+			text, err := l.Host.ReadFile(ctx, keptName(k.Path, l.RunID))
+			if err != nil {
+				return nil, err
+			}
+			d.Action, d.After = "put back", string(text)
+		}
+		diffs = append(diffs, d)
+	}
+	return diffs, nil
+}
+
+// compareKept returns the settings that the files have with other values than what was kept.
+func compareKept(ctx context.Context, c *etcdunit.Configuration, diffs []engine.Diff) (differ []string, err error) {
+	now := map[string]string{}
+	for _, flag := range c.Flags() {
+		now[flag], _ = c.Value(flag)
+	}
+	for _, d := range diffs {
+		if err := c.Put(ctx, d.Path, d.After, etcdunit.OtherFile); err != nil {
+			return nil, err
+		}
+	}
+	return lists.Filter(lists.Union(slices.Collect(maps.Keys(now)), c.Flags()), func(flag string) bool {
+		before, _ := c.Value(flag)
+		return before != now[flag]
+	}), nil
 }

@@ -36,13 +36,7 @@ func writtenIn(c *etcdunit.Configuration) valueOf {
 }
 
 // settings returns the further settings by the name of their flag.
-func (a args) settings() map[string]string {
-	settings := map[string]string{}
-	for name, value := range a.Settings {
-		settings[etcdflags.Name(name)] = strings.TrimSpace(value)
-	}
-	return settings
-}
+func (a args) settings() map[string]string { return keyByFlag(a.Settings) }
 
 // checkSpaces refuses a free text with spaces at its ends, which settings would remove. A final line break is what
 // a command prints after its output.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -83,47 +82,8 @@ func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (s undoState, e
 		isKept := slices.ContainsFunc(s.Kept, func(k kept) bool { return k.Path == f.Path })
 		s.Reload = s.Reload || (isKept && f.Kind == etcdunit.UnitSource)
 	}
-	if s.diffs, err = readKept(ctx, l, files, s.Kept); err != nil {
-		return s, err
-	}
-	s.Settings, err = compareKept(ctx, c, s.diffs)
+	s.diffs, s.Settings, err = readChanges(ctx, l, c, s.Kept)
 	return s, err
-}
-
-// readKept returns how the files change when they are put back.
-func readKept(ctx context.Context, l engine.Look, files []etcdunit.File, all []kept) (diffs []engine.Diff, err error) {
-	for _, k := range all {
-		d := engine.Diff{Path: k.Path, Action: "remove", Removed: k.Created}
-		if f := lists.Find(files, func(f etcdunit.File) bool { return f.Path == k.Path }); f != nil {
-			d.Before, d.Exists = f.Before, f.Exists
-		}
-		if !k.Created {
-			text, err := l.Host.ReadFile(ctx, keptName(k.Path, l.RunID))
-			if err != nil {
-				return nil, err
-			}
-			d.Action, d.After = "put back", string(text)
-		}
-		diffs = append(diffs, d)
-	}
-	return diffs, nil
-}
-
-// compareKept returns the settings that the files have with other values than what was kept.
-func compareKept(ctx context.Context, c *etcdunit.Configuration, diffs []engine.Diff) (differ []string, err error) {
-	now := map[string]string{}
-	for _, flag := range c.Flags() {
-		now[flag], _ = c.Value(flag)
-	}
-	for _, d := range diffs {
-		if err := c.Put(ctx, d.Path, d.After, etcdunit.OtherFile); err != nil {
-			return nil, err
-		}
-	}
-	return lists.Filter(lists.Union(slices.Collect(maps.Keys(now)), c.Flags()), func(flag string) bool {
-		before, _ := c.Value(flag)
-		return before != now[flag]
-	}), nil
 }
 
 func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoResults) {

@@ -3,14 +3,16 @@ package configure
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // ListUnapplied returns the flags of the wanted settings that start has with another meaning, sorted. It leaves out a
 // flag whose value cannot be determined.
 func ListUnapplied(wanted map[string]string, start etcdunit.Start) (differing []string) {
-	settings := args{Settings: wanted}.settings()
+	settings := keyByFlag(wanted)
 	inFile := start.Value("config-file") != ""
 	for _, flag := range slices.Sorted(maps.Keys(settings)) {
 		set, unclear := start.Setting(flag)
@@ -19,4 +21,13 @@ func ListUnapplied(wanted map[string]string, start etcdunit.Start) (differing []
 		}
 	}
 	return differing
+}
+
+// keyByFlag returns settings by the name of their flag, and without spaces around their values.
+func keyByFlag(given map[string]string) map[string]string {
+	settings := map[string]string{}
+	for name, value := range given {
+		settings[etcdflags.Name(name)] = strings.TrimSpace(value)
+	}
+	return settings
 }

@@ -190,7 +190,7 @@ func newHealthResults(s healthState) HealthResults {
 		OK:      c.Known && len(c.Members) > 0 && len(c.Alarms) == 0, Quorum: c.Known && b.Voters > 0 && b.Healthy >= b.Quorum,
 		ClusterID: c.ID, Downgrade: strings.TrimSuffix(c.Downgrade, ".0"),
 	}
-	r.Problems = lists.Map(findProblems(s), problem.String)
+	r.Problems = lists.Map(findProblems(s.Cluster, s.Hashes), problem.String)
 	// A survey has them in this order, and the model of a plan in that of their addition.
 	members := slices.SortedStableFunc(slices.Values(c.Members), func(a, b world.Member) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
@@ -256,7 +256,7 @@ func healthSummary(s healthState) string {
 // is only predicted by a plan.
 func healthDetails(s healthState, observed bool) []engine.Detail {
 	var ds []engine.Detail
-	for _, p := range findProblems(s) {
+	for _, p := range findProblems(s.Cluster, s.Hashes) {
 		text := p.what
 		if observed && p.cure != "" {
 			text += "; " + p.cure

@@ -6,6 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 )
 
 // problem is one thing that is wrong with a cluster.
@@ -24,13 +25,12 @@ func (p problem) String() string {
 
 // Problems is what is wrong with a cluster, each with its remedy.
 func Problems(c world.Cluster) []string {
-	return lists.Map(findProblems(healthState{Cluster: c}), problem.String)
+	return lists.Map(findProblems(c, nil), problem.String)
 }
 
 // findProblems returns the problems of each member, differences in their data, and the
 // alarms of the cluster.
-func findProblems(s healthState) []problem {
-	c := s.Cluster
+func findProblems(c world.Cluster, hashes *heavy.Comparison) []problem {
 	b := c.Budget()
 	quorum := b.Healthy >= b.Quorum
 	var all []problem
@@ -61,22 +61,22 @@ func findProblems(s healthState) []problem {
 			all = append(all, p)
 		}
 	}
-	if s.Hashes != nil && !s.Hashes.AllEqual() {
-		s.Hashes = s.Hashes.KeepComparable()
-		for _, id := range s.Hashes.Missing {
+	if hashes != nil && !hashes.AllEqual() {
+		hashes = hashes.KeepComparable()
+		for _, id := range hashes.Missing {
 			if m := c.Member(id); m != nil && m.Health == world.Healthy {
 				all = append(all, problem{about: c.UniqueLabel(*m), what: "returned no hash of its data to compare (HashKV)"})
 			}
 		}
-		odd := s.Hashes.Outliers()
+		odd := hashes.Outliers()
 		for _, id := range odd {
 			if m := c.Member(id); m != nil && m.Lacks == 0 {
-				all = append(all, problem{c.UniqueLabel(*m), fmt.Sprintf("has different data from the other members (%s)", s.Hashes.DescribeMethod()), adviseReplacement(c, *m, true)})
+				all = append(all, problem{c.UniqueLabel(*m), fmt.Sprintf("has different data from the other members (%s)", hashes.DescribeMethod()), adviseReplacement(c, *m, true)})
 			}
 		}
-		if len(odd) == 0 && len(s.Hashes.Missing) == 0 {
+		if len(odd) == 0 && len(hashes.Missing) == 0 {
 			all = append(all, problem{
-				"the members", fmt.Sprintf("have different data (%s), and no majority has the same data", s.Hashes.DescribeMethod()),
+				"the members", fmt.Sprintf("have different data (%s), and no majority has the same data", hashes.DescribeMethod()),
 				"stop all writes; choose the member with the right data, then replace the others (" + advice.Run("replace-member", "failed=HOST", "even_if_healthy=true") + ") or restore its snapshot (restore-v3)",
 			})
 		}

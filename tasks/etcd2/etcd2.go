@@ -43,9 +43,10 @@ func (r Reach) check() error {
 	return nil
 }
 
-func (r Reach) reach() Reach { return r }
+// Route returns the arguments from a struct that embeds them.
+func (r Reach) Route() Reach { return r }
 
 // accessFor is newAccess for the arguments of a task.
-func accessFor[A interface{ reach() Reach }](l engine.Look, a A) (*access, error) {
-	return newAccess(l, a.reach())
+func accessFor[A interface{ Route() Reach }](l engine.Look, a A) (*access, error) {
+	return newAccess(l, a.Route())
 }

@@ -29,11 +29,11 @@ func membersType() *engine.Type {
 			acc.markLearners(ctx, &list)
 			return list, nil
 		}),
-		Report: func(_ membersArgs, s listing) membersResults { return s.results() },
+		Report: func(_ membersArgs, s listing) membersResults { return reportMembers(s) },
 		Plan: func(p engine.Planning, _ membersArgs, s listing) (engine.Planned, membersResults) {
 			c, note, r := p.World.Cluster, "", newMembersResults(p.World.Cluster, s.Linear)
 			if p.Observed {
-				c, r = s.Cluster(p.Cluster), s.results()
+				c, r = s.Cluster(p.Cluster), reportMembers(s)
 				if !s.Linear {
 					note = " (no quorum; one member's local list)"
 				}
@@ -69,7 +69,7 @@ type membersResults struct {
 	Members        []etcd.Member `play:"members" doc:"Sorted by name, then by ID. IDs are hex without leading zeros."`
 }
 
-func (l listing) results() membersResults {
+func reportMembers(l listing) membersResults {
 	r := newMembersResults(l.Cluster(engine.Cluster{}), l.Linear)
 	r.Index = int64(l.Index)
 	return r

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
@@ -76,7 +77,7 @@ func (m Manager) Advice() string {
 	if m.Name == "kubeadm" {
 		return "To let playbooks work on its pod, " + namePod
 	}
-	return "To replace the member: " + strings.TrimSuffix(m.OwnWay(Replace), ".")
+	return "To replace the member: " + strings.TrimSuffix(m.OwnWay(jobs.Replace), ".")
 }
 
 // SettingsAdvice says how to change a setting of etcd with this tool.
@@ -84,8 +85,8 @@ func (m Manager) SettingsAdvice() string {
 	if m.Name == "kubeadm" {
 		return namePod
 	}
-	return "a" + strings.TrimSuffix(m.OwnWay(Configure), ".")[1:]
+	return "a" + strings.TrimSuffix(m.OwnWay(jobs.Configure), ".")[1:]
 }
 
 // UpgradeAdvice says how to upgrade etcd with this tool.
-func (m Manager) UpgradeAdvice() string { return strings.TrimSuffix(m.OwnWay(Upgrade), ".") }
+func (m Manager) UpgradeAdvice() string { return strings.TrimSuffix(m.OwnWay(jobs.Upgrade), ".") }

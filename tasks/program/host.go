@@ -142,14 +142,7 @@ exit 0
 // filesOnly, no program is run, so that From and Running are empty.
 func observeHost(ctx context.Context, l engine.Look, unit *string, version string, filesOnly bool) (s state, err error) {
 	name := plans.ValueOr(unit, l.Cluster.Unit)
-	u, err := l.Host.Unit(ctx, name)
-	if err == nil {
-		u, err = etcdunit.Unmasked(ctx, l.Host, u, name)
-	}
-	if err != nil && !errors.Is(err, conn.ErrNoUnit) {
-		return s, err
-	}
-	start, err := etcdunit.Read(ctx, l.Host, u)
+	u, start, err := readStart(ctx, l.Host, name)
 	if err != nil {
 		return s, err
 	}
@@ -165,11 +158,7 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 		s.How, s.unitFile, s.container = image, u.FragmentPath, img // also if a plan cannot know the rest
 	}
 	// A plan cannot see the tag that it has changed before.
-	words := []string{start.Program(), fmt.Sprint(u.MainPID), etcdunit.SystemdPath}
-	if filesOnly {
-		words = append(words, "files only")
-	}
-	said, err := ask(ctx, l.Host, version != "" && !inContainer, observeScript, words...)
+	said, err := askAboutProgram(ctx, l.Host, u, start, version != "" && !inContainer, filesOnly)
 	if err != nil {
 		return s, err
 	}
@@ -197,6 +186,28 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 		return s.refuse("correct the unit", "%s on %s starts %s, which does not exist", name, l.Host.Name(), s.Program), nil
 	}
 	return s, nil
+}
+
+// readStart reads what a unit starts, also behind a mask. A missing unit starts nothing.
+func readStart(ctx context.Context, r conn.Reader, unit string) (conn.Unit, etcdunit.Start, error) {
+	u, err := r.Unit(ctx, unit)
+	if err == nil {
+		u, err = etcdunit.Unmasked(ctx, r, u, unit)
+	}
+	if err != nil && !errors.Is(err, conn.ErrNoUnit) {
+		return u, etcdunit.Start{}, err
+	}
+	start, err := etcdunit.Read(ctx, r, u)
+	return u, start, err
+}
+
+// askAboutProgram runs observeScript. See ask for unaffected. With filesOnly, no program is run for its version.
+func askAboutProgram(ctx context.Context, r conn.Reader, u conn.Unit, start etcdunit.Start, unaffected, filesOnly bool) (observation, error) {
+	words := []string{start.Program(), fmt.Sprint(u.MainPID), etcdunit.SystemdPath}
+	if filesOnly {
+		words = append(words, "files only")
+	}
+	return ask(ctx, r, unaffected, observeScript, words...)
 }
 
 // architectures maps the names of uname -m to those in the names of etcd's releases.

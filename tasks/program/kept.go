@@ -76,14 +76,19 @@ func (s state) refuseLeft(host string, k kept) state {
 }
 
 // findLeft returns what a run other than this one has replaced without finishing; nil if there is nothing.
-func (s state) findLeft(run string) *kept {
-	return lists.Find(s.kept, func(k kept) bool { return k.Run != "" && k.Run != run })
+func findLeft(all []kept, run string) *kept {
+	return lists.Find(all, func(k kept) bool { return k.Run != "" && k.Run != run })
 }
 
 // FindUnfinished returns another run that has replaced the binary on the host of l and has not finished; "" if there is none.
 func FindUnfinished(ctx context.Context, l engine.Look) (run string, err error) {
-	s, err := observeHost(ctx, l, nil, "", true)
-	if left := s.findLeft(l.RunID); left != nil {
+	u, start, err := readStart(ctx, l.Host, l.Cluster.Unit)
+	if _, isImage := start.Image(); err != nil || len(start.Argv) == 0 || isImage {
+		return "", err
+	}
+	said, err := askAboutProgram(ctx, l.Host, u, start, false, true)
+	all, _ := parseKept(said["kept"])
+	if left := findLeft(all, l.RunID); left != nil {
 		return left.Run, err
 	}
 	return "", err

@@ -39,7 +39,7 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 		}
 		s.From = own[0].Version // the program is there, but its package is not installed completely
 	}
-	if left := s.findLeft(l.RunID); left != nil {
+	if left := findLeft(s.kept, l.RunID); left != nil {
 		return s.refuseLeft(l.Host.Name(), *left), nil
 	}
 	var all []item

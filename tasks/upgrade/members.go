@@ -60,8 +60,8 @@ func (f *findings) findMembers(own string, members []etcd.Member, db database, v
 	f.addNote("the database still has promoted members as learners, which etcd 3.6 corrects: %s", strings.Join(reverted, ", "))
 }
 
-// hasAll reports whether the database lists all members of the cluster.
-func (d database) hasAll(members []etcd.Member) bool {
+// listsAll reports whether the database lists all members of the cluster.
+func listsAll(d database, members []etcd.Member) bool {
 	return !slices.ContainsFunc(members, func(m etcd.Member) bool {
 		_, listed := d.members[m.ID]
 		return !listed

@@ -76,7 +76,7 @@ const commitInterval = 100 * time.Millisecond
 // findData reads what the member has stored.
 func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, start etcdunit.Start, data dataDir, way []string) error {
 	db, err := readDatabase(ctx, l.Host, data.Database())
-	if err == nil && !db.hasAll(a.Members) {
+	if err == nil && !listsAll(db, a.Members) {
 		// etcd writes what has just changed a moment later.
 		if !engine.Sleep(ctx, 3*commitInterval) {
 			return ctx.Err()

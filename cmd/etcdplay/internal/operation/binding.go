@@ -11,11 +11,11 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Source names the files of a binding.
@@ -63,7 +63,7 @@ type Binding struct {
 	playbook       *hcl.Playbook
 	hooks          *hcl.Hooks // nil if there are none, or if they are left out
 	values         hcl.Values
-	jobOfFile      etcdunit.Job    // "" unless Invocation.Leaving has hosts, which would make a move look like a replacement
+	jobOfFile      jobs.Job        // "" unless Invocation.Leaving has hosts, which would make a move look like a replacement
 	isFollowed     bool            // the cluster's ID and endpoints are those that a timer or a recorder has found
 	hasBegun       bool            // the run is a past one, and its inventory has not changed
 	inventoryFiles []string        // those of the sources that are the inventory

@@ -8,9 +8,9 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Env connects the engine to hosts and cluster. It has nobody to ask.
@@ -29,7 +29,7 @@ func (b *Binding) Env() runs.Env {
 		Data:     tasks.DataOf,
 
 		AwaitDependents: tasks.AwaitDependents,
-		GuardNeighbours: tasks.NeighbourGuard(func() bool { return findJob(b.Program) == etcdunit.NoJob }),
+		GuardNeighbours: tasks.NeighbourGuard(func() bool { return findJob(b.Program) == jobs.NoJob }),
 		Contacts:        b.Hosts.Contacts,
 		Kept:            &b.Hosts.Kept,
 		Emit:            func(runs.Event) {},

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // An inventory that was edited before a removal no longer lists the hosts that leave, and after a move it may list no
@@ -34,11 +34,11 @@ func (b *Binding) includeLeaving(src *Source, p *engine.Program) (*engine.Progra
 func listLeaving(p *engine.Program) []string {
 	hostsOf := func(variable string) []string { return listHostsOf(p, variable) }
 	listed := p.Cluster.Members
-	if removed := lists.Without(hostsOf("member"), listed...); len(removed) > 0 && findJob(p) == etcdunit.Remove {
+	if removed := lists.Without(hostsOf("member"), listed...); len(removed) > 0 && findJob(p) == jobs.Remove {
 		return removed
 	}
 	movesToListed := !slices.ContainsFunc(listed, func(host string) bool { return !slices.Contains(hostsOf("to"), host) })
-	if movesToListed && findJob(p) == etcdunit.MoveCluster {
+	if movesToListed && findJob(p) == jobs.MoveCluster {
 		return lists.Without(hostsOf("from"), slices.Concat(listed, hostsOf("lost"))...)
 	}
 	return nil

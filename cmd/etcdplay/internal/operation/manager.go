@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -23,7 +24,7 @@ func (b *Binding) refuseManaged() error {
 		return nil
 	}
 	job := cmp.Or(b.jobOfFile, findJob(b.Program))
-	needsUnit := job != etcdunit.NoJob && job != etcdunit.EnableAuth
+	needsUnit := job != jobs.NoJob && job != jobs.EnableAuth
 	var detail string
 	switch way := manager.OwnWay(job); {
 	case way != "":
@@ -55,7 +56,7 @@ func (b *Binding) refuseSharedMachine() error {
 
 // needsOwnHosts reports whether a playbook may do more than back up the cluster, or install a timer for that.
 func needsOwnHosts(p *engine.Program) bool {
-	onlySchedules := outlineOf(p, outlinedTask{}).has(engine.InstallsTimer) && findJob(p) == etcdunit.NoJob
+	onlySchedules := outlineOf(p, outlinedTask{}).has(engine.InstallsTimer) && findJob(p) == jobs.NoJob
 	return runs.ChangesCluster(p) && !onlySchedules
 }
 

@@ -6,13 +6,13 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // findJob returns what a bound playbook does to its cluster. Only its tasks count, and neither its name nor who
 // wrote it. A job comes before those that it contains: a restore also adds members, and an upgrade restarts them.
-func findJob(p *engine.Program) etcdunit.Job {
+func findJob(p *engine.Program) jobs.Job {
 	all := outlineOf(p, outlinedTask{})
 	onEtcd := all.where(func(t outlinedTask) bool { return isAboutEtcdUnit(t, p.Cluster) })
 	edits := onEtcd.serving(engine.EditsSettings)
@@ -26,37 +26,37 @@ func findJob(p *engine.Program) etcdunit.Job {
 	issuesFirstCertificates := changesCA && all.has(engine.IssuesCertificates) && !starts
 	switch {
 	case edits.does(func(d engine.Deed) bool { return d.Edit.Moves }):
-		return etcdunit.MoveNode
+		return jobs.MoveNode
 	case all.has(engine.RecoversCluster):
-		return etcdunit.Recover
+		return jobs.Recover
 	case all.has(engine.RestoresData):
-		return etcdunit.Restore
+		return jobs.Restore
 	case len(adds) > 0:
 		return findJobOfJoin(p, adds, removals, starts)
 	case len(removals) > 0 && slices.ContainsFunc(units, isOnGivenHost):
-		return etcdunit.Remove
+		return jobs.Remove
 	case (preparesHosts && starts) || edits.does(func(d engine.Deed) bool { return d.Edit.Bootstraps }):
-		return etcdunit.Bootstrap
+		return jobs.Bootstrap
 	case (preparesHosts && len(units) > 0) || all.has(engine.InstallsEtcd):
-		return etcdunit.AddNode
+		return jobs.AddNode
 	case replacesProgram && all.has(engine.DowngradesCluster):
-		return etcdunit.Downgrade
+		return jobs.Downgrade
 	case replacesProgram || all.has(engine.ChecksUpgrade) || edits.does(func(d engine.Deed) bool { return d.Edit.FitsVersion }):
-		return etcdunit.Upgrade
+		return jobs.Upgrade
 	case edits.does(func(d engine.Deed) bool { return d.Edit.SwitchesHTTP }) || issuesFirstCertificates:
-		return etcdunit.EnableTLS
+		return jobs.EnableTLS
 	case changesCA:
-		return etcdunit.RotateCA
+		return jobs.RotateCA
 	case all.has(engine.IssuesCertificates, engine.SwitchesCertificates):
-		return etcdunit.Renew
+		return jobs.Renew
 	case all.serving(engine.SwitchesAuth).does(func(d engine.Deed) bool { return d.Enables }):
-		return etcdunit.EnableAuth
+		return jobs.EnableAuth
 	case len(edits) > 0 || onEtcd.has(engine.WritesDropin):
-		return etcdunit.Configure
+		return jobs.Configure
 	case starts:
-		return etcdunit.Restart
+		return jobs.Restart
 	}
-	return etcdunit.NoJob
+	return jobs.NoJob
 }
 
 // isAboutEtcdUnit reports whether a task names no unit, or that of a member. The unit of k3s or RKE2 is not
@@ -67,23 +67,23 @@ func isAboutEtcdUnit(t outlinedTask, c engine.Cluster) bool {
 }
 
 // findJobOfJoin returns the job of a playbook that adds members.
-func findJobOfJoin(p *engine.Program, adds, removals outline, starts bool) etcdunit.Job {
+func findJobOfJoin(p *engine.Program, adds, removals outline, starts bool) jobs.Job {
 	onNewHost := slices.ContainsFunc(adds, func(add outlinedTask) bool { return isOnNewHost(p, add) })
 	if len(removals) == 0 {
 		grows := slices.ContainsFunc(adds, func(add outlinedTask) bool { return add.isRepeated })
 		if onNewHost || grows || !starts {
-			return etcdunit.AddNode
+			return jobs.AddNode
 		}
-		return etcdunit.Replace
+		return jobs.Replace
 	}
 	needsFailure := func(removal outlinedTask) bool { return !removal.deed.EvenIfHealthy }
 	switch {
 	case !onNewHost:
-		return etcdunit.Replace
+		return jobs.Replace
 	case slices.ContainsFunc(removals, needsFailure):
-		return etcdunit.ReplaceNode
+		return jobs.ReplaceNode
 	}
-	return etcdunit.MoveCluster
+	return jobs.MoveCluster
 }
 
 // isOnNewHost reports whether a task adds a member that the inventory does not list. If its name is known only during

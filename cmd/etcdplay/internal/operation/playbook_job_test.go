@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/playbooks"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 const jobInventory = `inventory {
@@ -28,7 +28,7 @@ backup "here" { directory = "/backups" }
 `
 
 // jobOf returns the job of a site's playbook, in a directory that also has copies of all shipped files.
-func jobOf(t *testing.T, dir, text, vars string) etcdunit.Job {
+func jobOf(t *testing.T, dir, text, vars string) jobs.Job {
 	t.Helper()
 	playbook, inventory := filepath.Join(dir, "ours.hcl"), filepath.Join(dir, "inventory.hcl")
 	cluster := jobInventory
@@ -118,7 +118,7 @@ func TestCopiesHaveTheJobOfTheirOriginal(t *testing.T) {
 					vars[key] = value
 				}
 				copied := strings.Replace(string(text), `playbook "`+name+`"`, `playbook "ours"`, 1)
-				if got, want := jobOf(t, dir, copied, use), etcdunit.FindJob(name, vars, []string{"a", "b", "c"}); got != want {
+				if got, want := jobOf(t, dir, copied, use), jobs.Find(name, vars, []string{"a", "b", "c"}); got != want {
 					t.Errorf("got the job %q, want %q", got, want)
 				}
 			})
@@ -145,17 +145,17 @@ task "systemd_unit" "a" {
 	}
 	for name, test := range map[string]struct {
 		tasks, vars string
-		want        etcdunit.Job
+		want        jobs.Job
 	}{
-		"only the name of upgrade":  {`task "etcd_health" "a" {}`, "", etcdunit.NoJob},
-		"a restart":                 {optionalRestart, "restart=true", etcdunit.Restart},
-		"a restart that is skipped": {optionalRestart, "", etcdunit.NoJob},
-		"etcd's unit by name":       {restartOf("etcd.service"), "", etcdunit.Restart},
-		"another unit":              {restartOf("patroni.service"), "", etcdunit.NoJob},
-		"a call of upgrade":         {call("upgrade.hcl", `to = "3.6"`), "", etcdunit.Upgrade},
-		"a call for a new host":     {call("replace-member.hcl", "failed = host.a, replacement = host.spare"), "", etcdunit.ReplaceNode},
-		"a call for the same host":  {call("replace-member.hcl", "failed = host.a"), "", etcdunit.Replace},
-		"a call for a lost host":    {call("remove-member.hcl", "member = [host.a], lost = true"), "", etcdunit.NoJob},
+		"only the name of upgrade":  {`task "etcd_health" "a" {}`, "", jobs.NoJob},
+		"a restart":                 {optionalRestart, "restart=true", jobs.Restart},
+		"a restart that is skipped": {optionalRestart, "", jobs.NoJob},
+		"etcd's unit by name":       {restartOf("etcd.service"), "", jobs.Restart},
+		"another unit":              {restartOf("patroni.service"), "", jobs.NoJob},
+		"a call of upgrade":         {call("upgrade.hcl", `to = "3.6"`), "", jobs.Upgrade},
+		"a call for a new host":     {call("replace-member.hcl", "failed = host.a, replacement = host.spare"), "", jobs.ReplaceNode},
+		"a call for the same host":  {call("replace-member.hcl", "failed = host.a"), "", jobs.Replace},
+		"a call for a lost host":    {call("remove-member.hcl", "member = [host.a], lost = true"), "", jobs.NoJob},
 	} {
 		if got := jobOf(t, dir, "playbook \"upgrade\" {\n  language = 1\n}\n"+test.tasks+"\n", test.vars); got != test.want {
 			t.Errorf("%s: got the job %q, want %q", name, got, test.want)

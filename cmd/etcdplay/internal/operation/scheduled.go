@@ -15,12 +15,12 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // originOf returns the timer whose service this process is; nil if it is none.
@@ -110,7 +110,7 @@ func (op *Operation) findOldCertificates() (sentences []string) {
 		switch {
 		case o.HasOldCertificates(s):
 			outdated = " has copies of this machine's former certificates. Update them now: `"
-		case o.Certificate != "" && findJob(op.Program) == etcdunit.RotateCA:
+		case o.Certificate != "" && findJob(op.Program) == jobs.RotateCA:
 			outdated = " has a client certificate from the former CA. Write the new CA into the certificates block, and renew the certificate now: `"
 		default:
 			continue

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -190,7 +191,7 @@ func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, blocked []string) {
 func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 	restore := j.newRemedy(LosesNothing, "restore-v3", "snapshot=/PATH").asPlan()
 	switch {
-	case j.isManagersJob(etcdunit.Recover) && !etcdunit.TraitsOf(j.Client.Unit).IsManaged:
+	case j.isManagersJob(jobs.Recover) && !etcdunit.TraitsOf(j.Client.Unit).IsManaged:
 		f.advise(RecoverWithManager)
 	case len(steps) > 0 && j.CountV2Keys() > 0 && !slices.ContainsFunc(steps, isUndoubted):
 		f.advise(ChooseV2OrV3).require(NeedData)

@@ -4,15 +4,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Delegation is a run that playbooks would refuse, because another tool runs the cluster.
 type Delegation struct {
-	Job    etcdunit.Job
+	Job    jobs.Job
 	Remedy Remedy
 }
 
@@ -28,9 +28,7 @@ func (j *judge) leaveToManager(f *Finding) {
 // leaveSharedMachine takes the runs that change the cluster out of a finding, if several members are on one machine.
 func (j *judge) leaveSharedMachine(f *Finding) {
 	if j.SharedMachine() != nil {
-		f.Withheld = f.takeRuns(func(r Remedy) bool {
-			return !slices.Contains([]string{"backup", "snapshot-v3", "prune-backups"}, r.Playbook)
-		})
+		f.Withheld = f.takeRuns(func(r Remedy) bool { return !jobs.Describe(r.Playbook).OnlyBacksUp })
 	}
 }
 
@@ -59,13 +57,13 @@ func (f *Finding) takeRuns(fits func(Remedy) bool) []Remedy {
 	return taken
 }
 
-func (j *judge) isManagersJob(job etcdunit.Job) bool { return j.Manager().OwnWay(job) != "" }
+func (j *judge) isManagersJob(job jobs.Job) bool { return j.Manager().OwnWay(job) != "" }
 
-func (j *judge) findJob(r Remedy) etcdunit.Job {
+func (j *judge) findJob(r Remedy) jobs.Job {
 	vars := map[string]string{}
 	for _, v := range r.Vars {
 		name, value, _ := strings.Cut(v, "=")
 		vars[name] = value
 	}
-	return etcdunit.FindJob(r.Playbook, vars, facts.SpecNames(j.InventoryHosts))
+	return jobs.Find(r.Playbook, vars, facts.SpecNames(j.InventoryHosts))
 }

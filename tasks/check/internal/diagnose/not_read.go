@@ -3,21 +3,19 @@ package diagnose
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 )
 
 // The other rules decide with what was read. This file makes each decision that gives up data name the rest.
 
-// clusterMakers are the playbooks that give up the data of all hosts.
-var clusterMakers = []string{"force-new-cluster-v2", "recover-quorum-v3", "restore-v3"}
-
 func (r Remedy) makesCluster() bool {
-	return slices.Contains(clusterMakers, r.Playbook) || r.Source != nil || r.Cost == MovesOrRecovers
+	return jobs.Describe(r.Playbook).GivesUp == jobs.Cluster || r.Source != nil || r.Cost == MovesOrRecovers
 }
 
 func (r Remedy) givesUpData() bool {
-	setsDataAside := slices.Contains(irreversible, r.Playbook) || r.Playbook == "stop-stray"
+	setsDataAside := jobs.Describe(r.Playbook).GivesUp != jobs.Nothing
 	return r.RunID == "" && (setsDataAside || r.makesCluster())
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -118,12 +119,12 @@ func (j *judge) addPreparations(f *Finding) {
 	}
 	hosts := j.hostsThat(j.isReinstalled)
 	var first []Remedy
-	switch next.Playbook {
-	case "replace-member", "join-member":
+	switch playbook := jobs.Describe(next.Playbook); {
+	case playbook.Job == jobs.Replace:
 		hosts = lists.Filter(hosts, func(host string) bool { return host == next.Host })
-	case "restore-v3":
+	case playbook.Job == jobs.Restore && !playbook.UndoesRestore:
 		first = j.clearRunningPackages()
-	case "recover-quorum-v3", "force-new-cluster-v2":
+	case playbook.Job == jobs.Recover:
 		first = j.clearRunningPackages()
 		hosts = nil // they join later
 	default:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
@@ -116,12 +117,15 @@ const (
 	IfV2KeysMatterMore
 )
 
-// irreversible are the playbooks that give up a member or the cluster.
-var irreversible = []string{"replace-member", "remove-member", "join-member", "force-new-cluster-v2", "recover-quorum-v3", "restore-v3"}
+// isIrreversible reports whether a shipped playbook gives up a member or the cluster.
+func isIrreversible(playbook string) bool {
+	givesUp := jobs.Describe(playbook).GivesUp
+	return givesUp == jobs.Member || givesUp == jobs.Cluster
+}
 
 // newRemedy returns a run of a shipped playbook. What cannot be undone is Manual, unless offerSteps has the proof.
 func (j *judge) newRemedy(cost Cost, playbook string, vars ...string) Remedy {
-	return Remedy{Verb: "run", Playbook: playbook, Vars: vars, Cost: cost, Manual: slices.Contains(irreversible, playbook)}
+	return Remedy{Verb: "run", Playbook: playbook, Vars: vars, Cost: cost, Manual: isIrreversible(playbook)}
 }
 
 // upkeep returns a remedy that takes one member at a time out of service. A person chooses its time.

@@ -1,6 +1,10 @@
 package facts
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/jobs"
+)
 
 // Intent is what the run of another machine was going to do. The zero value leaves each decision to a person.
 type Intent struct {
@@ -23,20 +27,10 @@ func (in Intent) WouldUnmask(host string) bool {
 // GuessIntent is for a note that does not describe the whole plan. It knows only the names of shipped playbooks.
 // hosts are those that the run concerns.
 func GuessIntent(playbook string, hosts []string) Intent {
-	switch playbook {
-	case "replace-member", "join-member", "join-member-v2", "scale", "move-data", "move-data-member", "change-address",
-		"restore-v3", "recover-quorum-v3":
-		return Intent{MasksForNow: true}
-	case "undo-restore":
-		return Intent{MasksForNow: true, UndoesRestore: true}
-	case "force-new-cluster-v2":
-		return Intent{MasksForNow: true, Forces: true}
-	case "configure", "configure-member":
-		return Intent{ChangesOnlyFiles: true}
-	case "upgrade", "upgrade-release", "upgrade-member", "downgrade":
-		return Intent{ChangesOnlyFiles: true, Temporary: []string{"snapshot-count"}}
-	case "stop-member":
-		return Intent{Stops: hosts}
+	p := jobs.Describe(playbook)
+	in := Intent{MasksForNow: p.Masks, UndoesRestore: p.UndoesRestore, Forces: p.Forces, ChangesOnlyFiles: p.ChangesOnlyFiles, Temporary: p.Temporary}
+	if p.Stops {
+		in.Stops = hosts
 	}
-	return Intent{}
+	return in
 }

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 const (
@@ -232,7 +232,7 @@ func (w Writer) describeSharedMachine(f *diagnose.Finding) string {
 
 // describeManagedRecovery returns sentences, after a space, for a cluster without a quorum that playbooks may not change.
 func (w Writer) describeManagedRecovery() string {
-	if way := w.Manager().OwnWay(etcdunit.Recover); way != "" {
+	if way := w.Manager().OwnWay(jobs.Recover); way != "" {
 		return " Only if too many members are permanently lost: " + way
 	}
 	return " " + w.Manager().Advice() + "."

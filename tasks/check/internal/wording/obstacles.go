@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // describeObstacle returns a Cause that is part of a sentence. It is "" if describeUnit says it.
@@ -32,7 +32,7 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 	case diagnose.EphemeralData:
 		return say("a restart may delete its data", "Copy the data out of its container first.")
 	case diagnose.NoManifest:
-		return say("", "If the cluster still lists its member, remove the member first. "+w.Manager().OwnWay(etcdunit.AddNode))
+		return say("", "If the cluster still lists its member, remove the member first. "+w.Manager().OwnWay(jobs.AddNode))
 	case diagnose.RivalManifest:
 		return say("its pod has a second manifest", "Move the second manifest out of kubelet's manifest directory first.")
 	case diagnose.NoUnit:

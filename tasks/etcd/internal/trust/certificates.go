@@ -31,7 +31,7 @@ func Type() *engine.Type {
 			return nil
 		},
 		Observe: observeCertificates,
-		Report:  func(_ CertificatesArgs, s certificateFindings) CertificatesResults { return s.results() },
+		Report:  func(_ CertificatesArgs, s certificateFindings) CertificatesResults { return reportCertificates(s) },
 		Plan: func(p engine.Planning, a CertificatesArgs, s certificateFindings) (engine.Planned, CertificatesResults) {
 			if !p.Observed {
 				return engine.Planned{Summary: "the certificates of the member"}, CertificatesResults{}
@@ -39,7 +39,7 @@ func Type() *engine.Type {
 			planned := engine.Planned{Summary: s.summarize()}
 			plans.AddDetails(&planned, "problem", s.Problems)
 			plans.AddDetails(&planned, "warning", s.Warnings)
-			return planned, s.results()
+			return planned, reportCertificates(s)
 		},
 	})
 }
@@ -87,7 +87,7 @@ func (e *certificateFindings) addWarning(format string, args ...any) {
 	e.Warnings = lists.AppendNew(e.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (e certificateFindings) results() CertificatesResults {
+func reportCertificates(e certificateFindings) CertificatesResults {
 	r := CertificatesResults{
 		OK: len(e.Problems) == 0, Problems: e.Problems, Warnings: e.Warnings, Unreached: e.Unreached, Skew: e.Skew.Seconds(),
 	}

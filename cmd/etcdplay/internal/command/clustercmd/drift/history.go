@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // explainMembers returns Difference.History for the hosts that join or leave: the last run of a colleague that has
@@ -33,9 +33,9 @@ func (f Facts) explainMembers(hosts []string) string {
 }
 
 // explainJob returns Difference.History if a colleague has made the last run of this kind. A note does not have the values of a run.
-func (f Facts) explainJob(job etcdunit.Job, deed string) string {
+func (f Facts) explainJob(job jobs.Job, deed string) string {
 	last := lists.Find(f.Notes, func(n runs.Note) bool {
-		return n.End == string(runs.RunOK) && etcdunit.FindJob(n.Playbook, nil, nil) == job
+		return n.End == string(runs.RunOK) && jobs.Find(n.Playbook, nil, nil) == job
 	})
 	if last == nil || f.IsOwn(last.RunID) {
 		return ""

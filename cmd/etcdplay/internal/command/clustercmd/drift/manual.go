@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // apply runs no job for the differences of this file. Clients have to change with the cluster, or the job needs values
@@ -104,7 +104,7 @@ func (f Facts) compareDataDirs() (all []Difference) {
 		}
 	}
 	for _, dir := range dirs {
-		d := Difference{Subject: DataDir, Advice: f.manager().OwnWay(etcdunit.Configure)}
+		d := Difference{Subject: DataDir, Advice: f.manager().OwnWay(jobs.Configure)}
 		d.Lines = lists.Map(hosts[dir], func(host string) string { return f.host(host).DataDir + " → " + dir + " on " + host })
 		if d.Advice == "" {
 			d.Advice = "Write the present directory into the inventory again. To move the data, then run this job, which offers to write the new directory:"

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // compareMembers returns one difference at most.
@@ -86,7 +86,7 @@ func (f Facts) describeHostless(members []world.Member) Difference {
 		d.Lines = append(d.Lines, fmt.Sprintf("Member %s at %s has no host block.", m.Label(), prose.List(m.PeerURLs)))
 	}
 	d.History = f.explainMembers(lists.Map(members, world.Member.Label))
-	if way := f.manager().OwnWay(etcdunit.MoveCluster); way != "" {
+	if way := f.manager().OwnWay(jobs.MoveCluster); way != "" {
 		d.Advice = f.manager().Name + " adds and removes the members. To add their hosts to the inventory:"
 	}
 	return d
@@ -95,12 +95,12 @@ func (f Facts) describeHostless(members []world.Member) Difference {
 func (f Facts) leaveMembersToManager(d *Difference, joining, leaving []string) {
 	manager := f.manager()
 	const reset = "`kubeadm reset` on a node removes its member and deletes its data. Then run `kubectl delete node NAME`."
-	way := manager.OwnWay(etcdunit.MoveCluster)
+	way := manager.OwnWay(jobs.MoveCluster)
 	switch {
 	case len(leaving) == 0:
-		way = manager.OwnWay(etcdunit.AddNode)
+		way = manager.OwnWay(jobs.AddNode)
 	case len(joining) == 0:
-		way = cmp.Or(manager.OwnWay(etcdunit.Remove), reset)
+		way = cmp.Or(manager.OwnWay(jobs.Remove), reset)
 	}
 	d.Advice = manager.Name + " adds and removes the members. " + way
 	if len(leaving) > 0 {

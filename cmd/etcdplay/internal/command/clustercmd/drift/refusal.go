@@ -7,11 +7,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Refusal says why apply runs no job.
@@ -122,7 +122,7 @@ func (f Facts) hasNoCluster() bool {
 // adviseNewCluster leaves the choice to the operator. After a total loss, a bootstrap would give clients an empty cluster.
 func (f Facts) adviseNewCluster() string {
 	const state = "There is no cluster on the listed hosts, and apply does not create one. "
-	if way := f.manager().OwnWay(etcdunit.Bootstrap); way != "" {
+	if way := f.manager().OwnWay(jobs.Bootstrap); way != "" {
 		return state + way
 	}
 	return state + "\nFor a new, empty cluster: " + advice.Run("bootstrap") + "\nTo bring a lost cluster back from its backup: " + advice.Run("restore-v3", "snapshot=latest")

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // compareSettings leaves out the hosts that are about to join or to leave.
@@ -29,15 +29,15 @@ func (f Facts) compareSettings() []Difference {
 	if len(unknown) > 0 {
 		return []Difference{{
 			Subject: Settings, Lines: []string{"Not compared, because the settings of etcd were not found on " + prose.List(unknown) + "."},
-			Advice: cmp.Or(f.manager().OwnWay(etcdunit.Configure), "Check the unit that the inventory names. "+advice.Inline("check", "--verbose")+" says what runs etcd there."),
+			Advice: cmp.Or(f.manager().OwnWay(jobs.Configure), "Check the unit that the inventory names. "+advice.Inline("check", "--verbose")+" says what runs etcd there."),
 		}}
 	}
 	if len(changes) == 0 {
 		return nil
 	}
-	d := Difference{Subject: Settings, History: f.explainJob(etcdunit.Configure, "was the last to change settings")}
+	d := Difference{Subject: Settings, History: f.explainJob(jobs.Configure, "was the last to change settings")}
 	d.Lines = lists.Map(changes, func(change string) string { return change + " on " + strings.Join(hosts[change], ", ") })
-	if d.Advice = f.manager().OwnWay(etcdunit.Configure); d.Advice == "" {
+	if d.Advice = f.manager().OwnWay(jobs.Configure); d.Advice == "" {
 		d.Job, d.needs = f.newJob("configure"), f.listStaying()
 	}
 	return []Difference{d}

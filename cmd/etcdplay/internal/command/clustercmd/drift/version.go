@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/jobs"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // compareVersion returns one difference at most, and Comparison.OutdatedBy. An inventory with a lower version than the
@@ -24,7 +24,7 @@ func (f Facts) compareVersion() (_ []Difference, outdatedBy string) {
 		wanted, oldest, newest = releases.Minor(wanted), releases.Minor(oldest), releases.Minor(newest)
 	}
 	d := Difference{Subject: Version, Lines: []string{fmt.Sprintf("The inventory has etcd %s, and the members run %s.", wanted, prose.List(running))}}
-	switch way := f.manager().OwnWay(etcdunit.Upgrade); {
+	switch way := f.manager().OwnWay(jobs.Upgrade); {
 	case releases.Compare(newest, wanted) > 0:
 		d.IsNote, d.Advice = true, fmt.Sprintf("The cluster stays as it is. To correct the inventory, write version = %q into its install block.", newest)
 		if oldest == newest { // else that version would be the order to finish an upgrade
@@ -36,7 +36,7 @@ func (f Facts) compareVersion() (_ []Difference, outdatedBy string) {
 		d.Advice = way
 	default:
 		d.Job, d.needs = f.newJob("upgrade", "to="+wanted), f.Wanted.Members
-		d.History = f.explainJob(etcdunit.Downgrade, "has downgraded the cluster")
+		d.History = f.explainJob(jobs.Downgrade, "has downgraded the cluster")
 		if minor := releases.Minor(wanted); minor != releases.Minor(oldest) {
 			d.Job.Doubts = []runs.Question{{
 				Typed: "upgrade to " + minor,
