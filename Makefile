@@ -70,7 +70,7 @@ races-compiled:
 	CGO_ENABLED=1 $(GO) list -race -test -export ./engine/... >/dev/null
 
 races-tasks:
-	$(RACE) ./tasks/etcd ./tasks/snapshot/... ./tasks/... ./cmd/etcdplay/hosts/... ./cmd/etcdplay/fleet
+	$(RACE) ./tasks/internal/types/cluster ./tasks/internal/types/snapshot/... ./tasks/... ./engine/onhost ./cmd/internal/hosts/... ./cmd/internal/fleet
 
 kills-engine: ## kills the engine itself at each point, which needs a build tag
 	$(GO) test -vet=off -tags faultinject -run 'KilledAnywhere|Forgetting' ./engine/runs

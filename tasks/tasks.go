@@ -1,15 +1,11 @@
-// Package tasks lists all task types. Each is implemented in the package of its
-// subject. Several of those use package etcd for credentials, TLS and the survey; a test
-// of the layers holds what else each may import. Begin reading at Types. It must not know playbooks.
+// Package tasks lists the task types, and what a run needs to know of etcd. It must not know playbooks. Begin reading at
+// Types.
 //
-// These packages are libraries, and have no task types:
+// Each directory imports only those before it:
 //
-//   - check judges whether a cluster is well.
-//   - etcdunit determines what etcd would start with on a host.
-//   - onhost runs operations of this program on a host.
-//   - fetch stores files from the web and from archives.
-//   - backup/store keeps the files of backups, in a directory or in S3.
-//   - etcd/memberlist is the member list of API 2 and API 3.
+//   - internal has the libraries in five ordered groups, and then the task types, in internal/types.
+//   - check judges whether a cluster is healthy, and keyspace reads its keys.
+//   - etcdunit and export give sites and commands the names that they need from the libraries.
 package tasks
 
 import (
@@ -18,37 +14,42 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/backup"
-	"github.com/etcdplay/etcdplay/tasks/bootstrap"
-	"github.com/etcdplay/etcdplay/tasks/certs"
-	"github.com/etcdplay/etcdplay/tasks/clients"
-	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/control"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcd2"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/file"
-	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/survey"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/neighbour"
-	"github.com/etcdplay/etcdplay/tasks/internal/jobs/datamove"
-	"github.com/etcdplay/etcdplay/tasks/internal/jobs/defrag"
-	"github.com/etcdplay/etcdplay/tasks/internal/jobs/keys"
-	"github.com/etcdplay/etcdplay/tasks/network"
-	"github.com/etcdplay/etcdplay/tasks/program"
-	"github.com/etcdplay/etcdplay/tasks/salvage"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
-	"github.com/etcdplay/etcdplay/tasks/upgrade"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/auth"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/bootstrap"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/certs"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/clients"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/cluster"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/configure"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/control"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/datamove"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/defrag"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/etcd2"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/file"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/keys"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/network"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/program"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/salvage"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/systemd"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/upgrade"
 )
 
 // Types lists every task type.
 func Types() []*engine.Type {
 	return slices.Concat(
-		etcd.Types(),
+		cluster.Types(),
+		auth.Types(),
 		etcd2.Types(),
 		bootstrap.Types(),
 		snapshot.Types(),
@@ -71,12 +72,12 @@ func Types() []*engine.Type {
 }
 
 // DataOf reads which member and cluster the data directory on the task's host belongs to.
-func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return systemd.DataOf(ctx, l) }
+func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return inspect.DataOf(ctx, l) }
 
 // ReadDataDir reads a data directory on a host, without checking the pages of its database. The result has the type
 // snapshot.Holdings.
-func ReadDataDir(ctx context.Context, r conn.Reader, dir string) (datadir.Observation, error) {
-	return datadir.ReadOnHost(ctx, r, dir, "", true)
+func ReadDataDir(ctx context.Context, r conn.Reader, dir string) (memberdata.Observation, error) {
+	return memberdata.ReadOnHost(ctx, r, dir, "", true)
 }
 
 // AwaitDependents is for runs.Env.AwaitDependents.
@@ -97,12 +98,12 @@ func StartProber() engine.StartProber { return systemd.StartProber() }
 
 // HasSimpleTokens is for runs.Env.SimpleTokens.
 func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
-	return etcd.HasSimpleTokens(ctx, l, c)
+	return etcdclient.HasSimpleTokens(ctx, l, c)
 }
 
 // CanLogIn reports whether authentication is on, and the cluster accepts the user of l.
 func CanLogIn(ctx context.Context, l engine.Look) bool {
-	return Survey(ctx, l, l.Cluster.Endpoints).Known && etcd.IsLoggedIn(l)
+	return Survey(ctx, l, l.Cluster.Endpoints).Known && etcdclient.IsLoggedIn(l)
 }
 
 // Survey reads the state of the cluster.
@@ -111,3 +112,19 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	lineage.NoteSurvey(l.Kept, c)
 	return c
 }
+
+// Find returns the task type of a name; nil if there is none.
+func Find(name string) *engine.Type {
+	all := Types()
+	if i := slices.IndexFunc(all, func(t *engine.Type) bool { return t.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// BackupStore returns the task type that stores a backup.
+func BackupStore() *engine.Type { return backup.Store() }
+
+// MakeRoomForBackup removes the old snapshots that the run of a plan would remove, from a state directory that is too full
+// for the run to begin.
+func MakeRoomForBackup(stateDir string, plan *runs.Plan) { backup.MakeRoom(stateDir, plan) }

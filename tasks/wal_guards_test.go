@@ -24,16 +24,16 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/file"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/inuse"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/lineage"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // TestMain lets sandboxes and their hosts run this binary.
@@ -253,7 +253,7 @@ func (h walHost) testV2Keys() {
 
 func (h walHost) testPurge() {
 	h.writeData(ownMember)
-	why, err := file.FindUse(h.t.Context(), h.host, h.look().Cluster, h.dir)
+	why, err := inuse.FindUse(h.t.Context(), h.host, h.look().Cluster, h.dir)
 	h.must(err)
 	h.expect(why, "etcd uses it")
 }

@@ -1,4 +1,4 @@
-// Command companion is the part of etcdplay that needs etcd's server: the verbs of tasks/onhost, and
+// Command companion is the part of etcdplay that needs etcd's server: the verbs of engine/onhost, and
 // the etcd of a sandbox. It also runs scenarios, which need package testing. A release has it inside
 // etcdplay, which would otherwise start up to three times as slowly. It has no other commands.
 package main
@@ -10,8 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/etcdserver"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 func main() {

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/dist/program"
+	"github.com/etcdplay/etcdplay/cmd/internal/program"
 )
 
 func main() {

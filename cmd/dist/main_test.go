@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/dist/program"
+	"github.com/etcdplay/etcdplay/cmd/internal/program"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 

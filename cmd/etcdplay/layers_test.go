@@ -19,15 +19,14 @@ var orders = [][]string{
 	{"engine", "playbooks", "hcl", "tasks", "cmd"},
 	{"engine", "engine/internal", "engine/runs", "engine/planfile"},
 	below("engine/internal", "outcome evaluate observe managed history lease next planner redact event watch hooks runnote staging"),
-	slices.Concat(taskLibraries, below("tasks/internal", "jobs testkit")),
+	below("tasks", "internal check keyspace etcdunit export"),
+	below("tasks/internal", "step format host cluster data types testkit"),
 	below("tasks/check/internal", "recovery flaws facts probe gather diagnose wording"),
 	slices.Concat(
 		[]string{"cmd", "cmd/etcdplay/internal"},
 		below("cmd/etcdplay", "internal/operation play internal/console internal/command cli"),
 	),
 }
-
-var taskLibraries = below("tasks/internal", "step format host cluster data")
 
 // whollyOrdered are the directories in which each package needs a place in an order. An import could pass through one
 // that has none.
@@ -63,15 +62,9 @@ var promises = []struct {
 	{
 		promise: "a check judges only what it has read before",
 		from:    below("tasks/check/internal", "recovery diagnose wording"),
-		imports: append(below("tasks/check/internal", "probe gather"), "engine/conn", "tasks/onhost", etcdLibrary),
+		imports: append(below("tasks/check/internal", "probe gather"), "engine/conn", "engine/onhost", etcdLibrary),
 	},
-	{
-		promise: "a library needs no task type, only the clients and helpers in these public packages",
-		from:    taskLibraries,
-		imports: []string{"tasks"},
-		except:  below("tasks", "internal/step internal/format internal/host internal/cluster internal/data backup clientcert etcd etcd2 etcdunit onhost"),
-	},
-	{promise: "a format depends on no client of a cluster", from: below("tasks/internal", "format"), imports: below("tasks", "backup etcd etcd2")},
+	{promise: "no library imports task types", from: below("tasks", "check keyspace etcdunit export"), imports: []string{"tasks/internal/types"}},
 	{
 		promise: "the libraries of the commands print nothing, so that a site can embed them",
 		from: slices.Concat(
@@ -93,7 +86,7 @@ func isTestTool(pkg string) bool {
 	return isOurs && (strings.HasSuffix(pkg, "test") || findGroup(testToolGroups, pkg) >= 0)
 }
 
-var testToolGroups = []string{"cmd/internal/dev", "cmd/internal/e2e", "cmd/programtest", "tasks/internal/testkit"}
+var testToolGroups = []string{"cmd/internal/dev", "cmd/internal/e2e", "cmd/internal/programtest", "tasks/internal/testkit"}
 
 var connections = below("engine/conn", "local ssh sandbox")
 
@@ -186,17 +179,19 @@ func TestLayers(t *testing.T) {
 
 func TestForbiddenImports(t *testing.T) {
 	for _, c := range []struct{ pkg, imported, want string }{
-		{"tasks/internal/host/new", "tasks/internal/format/ondisk", ""},
+		{"tasks/internal/host/new", "tasks/internal/format/rawformat", ""},
 		{"tasks/internal/host/new", "tasks/internal/data/sources", "tasks/internal/host comes before tasks/internal/data"},
-		{"tasks/internal/data/provenance", "tasks/systemd", "a library needs no task type, only the clients and helpers in these public packages"},
-		{"tasks/backup", "engine/enginetest", "the product has no test tools"},
+		{"tasks/internal/data/provenance", "tasks/internal/types/systemd", "tasks/internal/data comes before tasks/internal/types"},
+		{"tasks/check/internal/gather", "tasks/internal/types/configure", "no library imports task types"},
+		{"tasks/internal/types/file", "tasks/export/backup", "tasks/internal comes before tasks/export"},
+		{"tasks/internal/types/backup", "engine/enginetest", "the product has no test tools"},
 		{"engine/conn/sandbox", "go.etcd.io/etcd/client/v3", ""},
 		{"engine/conn/sandbox", "github.com/hashicorp/hcl/v2", "the engine does not know HCL"},
 		{"engine/world", "engine/pki", "the safety rules are arithmetic on plain values"},
-		{"tasks/check/internal/diagnose", "tasks/onhost", "a check judges only what it has read before"},
-		{"hcl/eval", "tasks/etcd", "hcl comes before tasks"},
+		{"tasks/check/internal/diagnose", "engine/onhost", "a check judges only what it has read before"},
+		{"hcl/eval", "tasks/internal/types/cluster", "hcl comes before tasks"},
 		{"engine/internal/planner", "engine/conn/ssh", "the engine gets its hosts from its caller"},
-		{"cmd/etcdplay/render", "cmd/etcdplay/internal/site", "cmd comes before cmd/etcdplay/internal"},
+		{"cmd/internal/render", "cmd/etcdplay/internal/site", "cmd comes before cmd/etcdplay/internal"},
 	} {
 		if got := whyForbidden(c.pkg, c.imported); got != c.want {
 			t.Errorf("%s imports %s: got %q, want %q", c.pkg, c.imported, got, c.want)
@@ -233,7 +228,7 @@ func TestStart(t *testing.T) {
 			t.Errorf("%s is linked into the program", path)
 		}
 	}
-	compiled := exec.Command("git", "grep", "-nE", `^(var.*|\t[A-Za-z]+ +)= regexp\.MustCompile`, "--", "cmd/etcdplay", "engine", "hcl", "tasks", ":!*_test.go", ":!*_host.go")
+	compiled := exec.Command("git", "grep", "-nE", `^(var.*|\t[A-Za-z]+ +)= regexp\.MustCompile`, "--", "cmd/etcdplay", "cmd/internal/fleet", "cmd/internal/hosts", "cmd/internal/rehearsal", "cmd/internal/render", "engine", "hcl", "tasks", ":!*_test.go", ":!*_host.go")
 	compiled.Dir = filepath.Join("..", "..")
 	if out, _ := compiled.Output(); len(out) > 0 { // it fails if there is none
 		t.Errorf("compiled at each start; use engine/lazyregexp:\n%s", out)

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
 var update = flag.Bool("update", false, "write the expected files anew")

@@ -17,22 +17,22 @@ import (
 var ownFiles = []string{
 	"engine/input/",
 	// Tools and tests of this repository.
-	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/", "tasks/internal/testkit/snaptest/",
+	"cmd/dist/", "cmd/internal/dev/", "cmd/internal/e2e/", "cmd/internal/program/", "cmd/internal/scenario/", "cmd/internal/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/", "tasks/internal/testkit/snaptest/",
 	// The state folder and sandboxes.
-	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
-	"tasks/backup/tidy.go", "tasks/internal/data/fetchdir/", "tasks/internal/host/privateetcd/",
-	"cmd/etcdplay/internal/timers/", "tasks/internal/jobs/keys/", "tasks/internal/format/keyset/", "tasks/internal/data/recorder/",
-	"cmd/etcdplay/internal/command/sandboxcmd/fault/", "cmd/etcdplay/internal/command/sandboxcmd/", "cmd/etcdplay/internal/command/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/twin/repair.go",
+	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/internal/data/backup/fetch_dir.go",
+	"tasks/internal/types/backup/tidy.go", "tasks/internal/data/backup/tidy.go", "tasks/internal/data/fetchdir/", "tasks/internal/host/privateetcd/",
+	"cmd/etcdplay/internal/timers/", "tasks/internal/types/keys/", "tasks/internal/format/keyset/", "tasks/internal/data/recorder/",
+	"cmd/etcdplay/internal/command/sandboxcmd/fault/", "cmd/etcdplay/internal/command/sandboxcmd/", "cmd/etcdplay/internal/command/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/internal/twin/repair.go",
 	// Files of hosts and of the kernel, and folders that are locked.
-	"engine/conn/internal/", "tasks/onhost/", "tasks/internal/host/datatrial/", "tasks/internal/jobs/defrag/locks_host.go", "tasks/internal/host/etcdbinary/", "tasks/internal/jobs/start/reboot.go", "tasks/internal/data/v2data/replay_host.go",
+	"engine/conn/internal/", "engine/onhost/", "tasks/internal/host/datatrial/", "tasks/internal/types/defrag/locks_host.go", "tasks/internal/host/etcdbinary/", "tasks/internal/types/systemd/reboot.go", "tasks/internal/data/v2data/replay_host.go",
 	"engine/conn/localhost.go", "engine/conn/local/attributes.go", "tasks/internal/host/startfile/localhost.go",
-	"cmd/etcdplay/rehearsal/capacity.go", "cmd/etcdplay/internal/site/edit_file.go",
+	"cmd/internal/rehearsal/capacity.go", "cmd/etcdplay/internal/site/edit_file.go",
 	// Data of any size, which is streamed or copied as it is: snapshots, programs, uploads, bug reports.
-	"tasks/snapshot/", "tasks/salvage/", "tasks/internal/data/keysource/", "tasks/internal/format/rebuild/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
-	"tasks/internal/format/etcddb/", "tasks/internal/data/datadir/", "tasks/internal/format/dbfile/", "tasks/internal/format/snaprecord/", "tasks/backup/fetch_parts.go",
-	"tasks/fetch/archive.go", "tasks/file/download.go", "tasks/file/upload.go", "tasks/program/install.go", "tasks/program/source.go",
+	"tasks/internal/types/snapshot/", "tasks/internal/data/snapfile/", "tasks/internal/host/yield/", "tasks/internal/types/salvage/", "tasks/internal/data/salvage/", "tasks/internal/data/keysource/", "tasks/internal/format/rebuild/", "tasks/internal/data/backup/pack.go", "tasks/internal/types/backup/store_apply.go", "tasks/internal/format/store/directory.go",
+	"tasks/internal/format/dbrows/", "tasks/internal/data/memberdata/", "tasks/internal/format/dbcheck/", "tasks/internal/format/snaprecord/", "tasks/internal/data/backup/fetch_parts.go",
+	"tasks/internal/format/fetch/archive.go", "tasks/internal/types/file/download.go", "tasks/internal/types/file/upload.go", "tasks/internal/types/program/install.go", "tasks/internal/types/program/source.go",
 	"cmd/etcdplay/internal/command/schedulecmd/schedule_trial.go", "tasks/internal/cluster/heavy/digest.go",
-	"cmd/etcdplay/bugreport/extract.go", "cmd/etcdplay/internal/command/testcmd/mirror.go",
+	"cmd/etcdplay/internal/bugreport/extract.go", "cmd/etcdplay/internal/command/testcmd/mirror.go",
 }
 
 // opensFiles are the functions that read a file by its name.

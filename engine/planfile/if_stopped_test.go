@@ -11,8 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 // The tests of cmd/internal/e2e/killtest compare these texts with what is there after a run was killed.
@@ -91,7 +90,7 @@ func TestExpected(t *testing.T) {
 		{"task.stop", "a", "masked", 0.7, 0},
 	} {
 		e := &runs.Entry{
-			Kind: runs.TaskEntry, Address: c.task, Type: "systemd_unit", Definition: systemd.Unit(), Effect: engine.Change, Needed: true, Host: c.host,
+			Kind: runs.TaskEntry, Address: c.task, Type: "systemd_unit", Definition: tasks.Find("systemd_unit"), Effect: engine.Change, Needed: true, Host: c.host,
 			Args: cty.ObjectVal(map[string]cty.Value{"state": cty.StringVal(c.state)}),
 		}
 		if got := past.expect(e); got.Seconds != c.seconds || got.Runs != c.runs {
@@ -105,7 +104,7 @@ func TestExpected(t *testing.T) {
 	if got := usually(&runs.Entry{Definition: plain, Effect: engine.Change, Needed: true}); !got.Unsure || got.Seconds != 1 {
 		t.Errorf("a type without a usual time: got %+v, want a second or more", got)
 	}
-	save := &runs.Entry{Kind: runs.TaskEntry, Definition: snapshot.Save(), Effect: engine.Change, Needed: true}
+	save := &runs.Entry{Kind: runs.TaskEntry, Definition: tasks.Find("etcd_snapshot_save"), Effect: engine.Change, Needed: true}
 	if got := usually(save); !got.Unsure {
 		t.Errorf("a snapshot of unknown size: got %+v, want it to be unsure", got)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -37,7 +37,7 @@ func TestSalvageOfUnreadableWAL(t *testing.T) {
 }
 
 // damageBothFiles leaves nothing that identifies the data of a member.
-func damageBothFiles(d *datadir.Observation) {
+func damageBothFiles(d *memberdata.Observation) {
 	damage(d)
 	d.LogReadable, d.Member, d.Cluster, d.Index, d.LastWrite = false, "", "", 0, 0
 }

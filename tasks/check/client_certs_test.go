@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // TestJudgeClientCerts opens the second member of a cluster that requires client certificates.
@@ -17,16 +17,16 @@ func TestJudgeClientCerts(t *testing.T) {
 		enableTLS     = "etcdplay run enable-tls"
 		closeHTTP     = enableTLS + " --var close_http=true"
 	)
-	dropCA := func(h *facts.Host, _ *etcd.Certificate) { h.Start.HasClientCA = false }
-	addHTTP := func(h *facts.Host, _ *etcd.Certificate) {
+	dropCA := func(h *facts.Host, _ *trust.Certificate) { h.Start.HasClientCA = false }
+	addHTTP := func(h *facts.Host, _ *trust.Certificate) {
 		h.Start.ListenClientURLs = append(h.Start.ListenClientURLs, "http://127.0.0.1:4001")
 	}
 	for name, c := range map[string]struct {
 		rule           engine.ClientCertRule
-		open           func(*facts.Host, *etcd.Certificate)
+		open           func(*facts.Host, *trust.Certificate)
 		cause, command string
 	}{
-		"closed":                 {rule: engine.ClientCertsRequired, open: func(*facts.Host, *etcd.Certificate) {}},
+		"closed":                 {rule: engine.ClientCertsRequired, open: func(*facts.Host, *trust.Certificate) {}},
 		"no CA":                  {engine.ClientCertsRequired, dropCA, noCertificate, enableTLS},
 		"no CA, against ca_file": {engine.ClientCertsOnHTTPS, dropCA, noCertificate, enableTLS},
 		"no CA, nothing stated":  {open: dropCA},
@@ -35,22 +35,22 @@ func TestJudgeClientCerts(t *testing.T) {
 		"http beside ca_file":    {rule: engine.ClientCertsOnHTTPS, open: addHTTP},
 		"http for the gateway": {
 			engine.ClientCertsRequired,
-			func(h *facts.Host, _ *etcd.Certificate) { h.Start.ListenHTTPURLs = []string{"http://10.0.0.2:2381"} },
+			func(h *facts.Host, _ *trust.Certificate) { h.Start.ListenHTTPURLs = []string{"http://10.0.0.2:2381"} },
 			plain, closeHTTP,
 		},
 		"a CA that is not loaded": {
 			engine.ClientCertsRequired,
-			func(h *facts.Host, _ *etcd.Certificate) {
+			func(h *facts.Host, _ *trust.Certificate) {
 				h.Changes = []facts.Change{{Flag: "trusted-ca-file", Next: facts.Setting{IsSet: true, Value: "/ca.pem"}}}
 			},
 			noCertificate, "etcdplay run rolling-restart",
 		},
 		"seen only in the handshake": {
 			engine.ClientCertsRequired,
-			func(h *facts.Host, shown *etcd.Certificate) { h.Start, shown.AdmitsAll = facts.Start{}, true },
+			func(h *facts.Host, shown *trust.Certificate) { h.Start, shown.AdmitsAll = facts.Start{}, true },
 			noCertificate, enableTLS,
 		},
-		"behind a proxy": {rule: engine.ClientCertsRequired, open: func(_ *facts.Host, shown *etcd.Certificate) { shown.AdmitsAll = true }},
+		"behind a proxy": {rule: engine.ClientCertsRequired, open: func(_ *facts.Host, shown *trust.Certificate) { shown.AdmitsAll = true }},
 	} {
 		f := healthy(3)
 		f.Client.ClientCerts = c.rule

@@ -9,10 +9,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -28,26 +28,26 @@ func withData(n int) fixture {
 }
 
 // examine gives the host the observation of whole data, and returns that data.
-func (f *fixture) examine(i int) *datadir.Observation {
-	d := &datadir.Observation{
+func (f *fixture) examine(i int) *memberdata.Observation {
+	d := &memberdata.Observation{
 		Exists: true, LogReadable: true, Whole: true, Member: fmt.Sprint(i + 1), Cluster: "c1", Index: 100, Commit: 100, Applied: 100, Revision: 50,
-		Outline: &datadir.Outline{Revision: 50, Applied: 100, Version: "3.7.0"},
+		Outline: &memberdata.Outline{Revision: 50, Applied: 100, Version: "3.7.0"},
 	}
 	for _, m := range healthy(len(f.Hosts)).Cluster.Members {
-		d.Outline.Members = append(d.Outline.Members, datadir.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
+		d.Outline.Members = append(d.Outline.Members, memberdata.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
 	}
 	f.Hosts[i].Examined, f.Hosts[i].Evidence = true, facts.Evidence{Data: d}
 	return d
 }
 
 // fail stops the member, and returns its data.
-func (f *fixture) fail(i int) *datadir.Observation {
+func (f *fixture) fail(i int) *memberdata.Observation {
 	f.stop(i)
 	return f.examine(i)
 }
 
 // cutPower lets no member answer, and returns the data of all.
-func (f *fixture) cutPower() (data []*datadir.Observation) {
+func (f *fixture) cutPower() (data []*memberdata.Observation) {
 	for i := range f.Hosts {
 		data = append(data, f.fail(i))
 	}
@@ -105,7 +105,7 @@ func (f *fixture) addRecording(backupName string, last int64) {
 // tie lets a and b have different data. c has a damaged WAL, and its database has outvoted these members.
 func (f *fixture) tie(outvoted ...string) {
 	f.fail(2).Problem = "cannot read the log"
-	f.Data = &etcd.Comparison{Revision: 50, Missing: []string{"3"}, Different: outvoted}
+	f.Data = &examine.Comparison{Revision: 50, Missing: []string{"3"}, Different: outvoted}
 }
 
 // electOnOldData stops all members. a has the log of term 2. b and c have older copies, which go on in term 3.
@@ -118,11 +118,11 @@ func (f *fixture) electOnOldData(writeTerm uint64) {
 	}
 }
 
-func damage(d *datadir.Observation) {
+func damage(d *memberdata.Observation) {
 	d.Problem, d.Whole, d.Outline = "the database is damaged", false, nil
 }
 
-func setProgress(d *datadir.Observation, index uint64, revision int64) {
+func setProgress(d *memberdata.Observation, index uint64, revision int64) {
 	d.Index, d.Commit, d.Applied, d.Outline.Applied, d.Revision, d.Outline.Revision = index, index, index, index, revision, revision
 }
 

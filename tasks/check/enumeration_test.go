@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // The tests of this file judge every combination of some states of hosts. Their rules know what each host
@@ -23,20 +23,20 @@ type hostState struct {
 	whole    bool  // etcd could start with its data
 	runs     bool
 	blocked  bool // a person has to see to the host
-	change   func(h *facts.Host, d *datadir.Observation)
+	change   func(h *facts.Host, d *memberdata.Observation)
 }
 
 func listHostStates() []hostState {
 	all := []hostState{
-		{name: "database damaged", change: func(_ *facts.Host, d *datadir.Observation) { damage(d) }},
-		{name: "no data", change: func(h *facts.Host, d *datadir.Observation) { *d, h.NoData = datadir.Observation{}, true }},
-		{name: "removed", change: func(_ *facts.Host, d *datadir.Observation) { d.Removed = true }},
-		{name: "off", blocked: true, change: func(h *facts.Host, _ *datadir.Observation) {
+		{name: "database damaged", change: func(_ *facts.Host, d *memberdata.Observation) { damage(d) }},
+		{name: "no data", change: func(h *facts.Host, d *memberdata.Observation) { *d, h.NoData = memberdata.Observation{}, true }},
+		{name: "removed", change: func(_ *facts.Host, d *memberdata.Observation) { d.Removed = true }},
+		{name: "off", blocked: true, change: func(h *facts.Host, _ *memberdata.Observation) {
 			*h = facts.Host{Name: h.Name, Why: noAnswer, Unread: facts.TimedOut}
 		}},
-		{name: "disk full", revision: 50, whole: true, blocked: true, change: func(h *facts.Host, _ *datadir.Observation) { h.Free = 0 }},
+		{name: "disk full", revision: 50, whole: true, blocked: true, change: func(h *facts.Host, _ *memberdata.Observation) { h.Free = 0 }},
 	}
-	damageLog := func(_ *facts.Host, d *datadir.Observation) {
+	damageLog := func(_ *facts.Host, d *memberdata.Observation) {
 		d.Problem, d.LogReadable, d.Member, d.Cluster = "cannot read the log", false, "", ""
 	}
 	for _, revision := range []int64{10, 50, 70} {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // These tests are about clusters whose present state is not the intended one.
@@ -16,7 +16,7 @@ const bothPeers = "a=https://10.0.0.1:2380,b=https://10.0.0.2:2380"
 // failFirstStart makes the last member one that was added, and has left an empty database.
 func (f *fixture) failFirstStart(initialCluster string) *facts.Host {
 	last := len(f.Hosts) - 1
-	*f.fail(last) = datadir.Observation{Exists: true, DatabaseUnused: true, IsBlank: true, Problem: "the database is empty"}
+	*f.fail(last) = memberdata.Observation{Exists: true, DatabaseUnused: true, IsBlank: true, Problem: "the database is empty"}
 	m, h := &f.Cluster.Members[last], f.Hosts[last]
 	m.Name, m.ClientURLs, m.Revision, m.Applied = "", nil, 0, 0
 	h.Start = facts.Start{Known: true, PeerURLs: m.PeerURLs, InitialCluster: facts.Setting{IsSet: true, Value: initialCluster, At: "/etc/etcd.env:3"}}

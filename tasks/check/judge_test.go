@@ -11,11 +11,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/factstest"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/flaws"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -32,7 +33,7 @@ func healthy(n int) fixture { return fixture{factstest.Healthy(n, now)} }
 func (f *fixture) stop(i int) {
 	m := &f.Cluster.Members[i]
 	m.Health, m.Standing, m.Why, m.Version = world.Unhealthy, world.MayServe, "connection refused", ""
-	f.Members[i] = etcd.MemberFacts{ID: m.ID}
+	f.Members[i] = examine.MemberFacts{ID: m.ID}
 	f.Hosts[i].State = "failed"
 }
 
@@ -76,7 +77,7 @@ func TestJudge(t *testing.T) {
 		},
 		"a CA without key usage": {
 			change: func(f *fixture) {
-				f.Members[0].Certificates = []etcd.Certificate{{Until: f.Now.AddDate(1, 0, 0), CAWithoutKeyUsage: "CN=ca"}}
+				f.Members[0].Certificates = []trust.Certificate{{Until: f.Now.AddDate(1, 0, 0), CAWithoutKeyUsage: "CN=ca"}}
 			},
 			want: "note ca-key-usage cluster", cause: "The CA CN=ca has no key usage", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
 		},
@@ -405,24 +406,24 @@ func TestJudge(t *testing.T) {
 		"corrupt": {
 			change: func(f *fixture) {
 				f.Cluster.Alarms = []world.Alarm{{Member: "2", Kind: "CORRUPT"}}
-				f.Data = &etcd.Comparison{Revision: 7, Different: []string{"2"}}
+				f.Data = &examine.Comparison{Revision: 7, Different: []string{"2"}}
 			},
 			want: "critical data-differs b\ncritical alarm-corrupt cluster", command: "etcdplay run replace-member --var failed=b --var even_if_healthy=true",
 		},
 		"corrupt, and mended": {
 			change: func(f *fixture) {
 				f.Cluster.Alarms = []world.Alarm{{Kind: "CORRUPT"}}
-				f.Data = &etcd.Comparison{Revision: 7, Equal: true}
+				f.Data = &examine.Comparison{Revision: 7, Equal: true}
 			},
 			want: "critical alarm-corrupt cluster", cause: "the same data now", command: "etcdplay run disarm-alarm --var alarm=CORRUPT",
 		},
 		"another alarm": {change: func(f *fixture) { f.Cluster.Alarms = []world.Alarm{{Kind: "TOOHOT"}} }, want: "critical alarm-unknown cluster"},
-		"equal data":    {change: func(f *fixture) { f.Data = &etcd.Comparison{Revision: 7, Equal: true} }},
-		"no majority":   {change: func(f *fixture) { f.Data = &etcd.Comparison{Revision: 7} }, want: "critical data-differs cluster"},
+		"equal data":    {change: func(f *fixture) { f.Data = &examine.Comparison{Revision: 7, Equal: true} }},
+		"no majority":   {change: func(f *fixture) { f.Data = &examine.Comparison{Revision: 7} }, want: "critical data-differs cluster"},
 		"data denied": {change: func(f *fixture) {
-			f.Data = &etcd.Comparison{Equal: true, Missing: []string{"1", "2", "3"}, Denied: "etcd's user reader lacks the permission"}
+			f.Data = &examine.Comparison{Equal: true, Missing: []string{"1", "2", "3"}, Denied: "etcd's user reader lacks the permission"}
 		}, want: "note data-not-compared cluster"},
-		"data not given": {change: func(f *fixture) { f.Data = &etcd.Comparison{Revision: 7, Equal: true, Missing: []string{"3"}} }, want: "note data-not-compared c"},
+		"data not given": {change: func(f *fixture) { f.Data = &examine.Comparison{Revision: 7, Equal: true, Missing: []string{"3"}} }, want: "note data-not-compared c"},
 		"mixed patches": {
 			change: func(f *fixture) { f.Cluster.Members[0].Version = "3.7.6" },
 			want:   "note versions-differ cluster", cause: "3.7.5 on b and c; 3.7.6 on a",
@@ -471,10 +472,10 @@ func TestJudge(t *testing.T) {
 		"fsync above the alert": {change: func(f *fixture) { f.Members[1].Fsync.P99 = 600 * time.Millisecond }, want: "warning fsync-slow b"},
 		"fsync far above":       {change: func(f *fixture) { f.Members[1].Fsync.P99 = 2 * time.Second }, want: "critical fsync-slow b"},
 		"commit":                {change: func(f *fixture) { f.Members[1].Commit.P99 = 300 * time.Millisecond }, want: "warning commit-slow b"},
-		"slow, but just begun":  {change: func(f *fixture) { f.Members[1].Fsync = etcd.Latency{P99: time.Second, Count: 30} }},
+		"slow, but just begun":  {change: func(f *fixture) { f.Members[1].Fsync = examine.Latency{P99: time.Second, Count: 30} }},
 		"slow network": {
 			change: func(f *fixture) {
-				f.Members[1].Peers = map[string]etcd.Latency{"1": {P99: time.Second, Count: 5000}, "3": {P99: time.Millisecond, Count: 5000}}
+				f.Members[1].Peers = map[string]examine.Latency{"1": {P99: time.Second, Count: 5000}, "3": {P99: time.Millisecond, Count: 5000}}
 			},
 			want: "warning peers-slow b", cause: "from b to a",
 		},

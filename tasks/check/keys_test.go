@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/keydiff"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
@@ -55,7 +55,7 @@ func TestDamagedSideIsNotOffered(t *testing.T) {
 		f := withData(3)
 		f.Cluster.Members[1].Lacks = 4
 		f.KeyComparisons = []facts.KeyComparison{{Suspect: "2", Kept: "1", Difference: keydiff.Difference{OnlySuspect: key, OnlyKept: key}}}
-		f.Data = &etcd.Comparison{Revision: 50, Damage: map[string]string{damaged: "page 7 is empty"}}
+		f.Data = &examine.Comparison{Revision: 50, Damage: map[string]string{damaged: "page 7 is empty"}}
 		found := judge(f.Facts).Findings[0]
 		if !strings.Contains(found.Cause, "The database is damaged on") {
 			t.Errorf("member %s is damaged: got the cause %q, want it to name the damage", damaged, found.Cause)

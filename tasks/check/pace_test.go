@@ -12,7 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/pace"
 )
 
@@ -362,7 +362,7 @@ func TestProgressWithoutQuorum(t *testing.T) {
 	f.Cluster.Leader = ""
 	for i := 1; i < 3; i++ {
 		f.Cluster.Members[i].Version = ""
-		f.Members[i] = etcd.MemberFacts{ID: f.Members[i].ID}
+		f.Members[i] = examine.MemberFacts{ID: f.Members[i].ID}
 		f.Hosts[i].Process.Began = now
 	}
 	if _, _, restarts := judge(f.Facts).ChooseRemedy(func(Remedy) bool { return false }); !restarts {

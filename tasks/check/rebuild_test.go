@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -55,12 +55,12 @@ func TestRebuildTakesNoSuspectedData(t *testing.T) {
 		"an alarm":                       {func(f *fixture) { f.raiseCorrupt("3") }, false},
 		"a difference of another member": {func(f *fixture) { f.storeDifference("1") }, true},
 		"a difference in a backup":       {func(f *fixture) { f.storeDifference("3") }, false},
-		"a difference without majority":  {func(f *fixture) { f.Data = &etcd.Comparison{Missing: []string{"2"}} }, false},
+		"a difference without majority":  {func(f *fixture) { f.Data = &examine.Comparison{Missing: []string{"2"}} }, false},
 		"an alarm of the whole cluster":  {func(f *fixture) { f.raiseCorrupt("") }, false},
 		"an alarm beside another member's difference": {
 			func(f *fixture) {
 				f.raiseCorrupt("3")
-				f.Data = &etcd.Comparison{Missing: []string{"2"}, Different: []string{"1"}}
+				f.Data = &examine.Comparison{Missing: []string{"2"}, Different: []string{"1"}}
 			},
 			false,
 		},
@@ -95,7 +95,7 @@ func TestChoiceOfSourceKeepsLostHosts(t *testing.T) {
 	f.runOnCopy()
 	f.silenceHost(4)
 	f.raiseCorrupt("")
-	f.Data = &etcd.Comparison{Missing: []string{"2", "5"}, Different: []string{"1"}, Damage: map[string]string{"1": "a page is damaged"}}
+	f.Data = &examine.Comparison{Missing: []string{"2", "5"}, Different: []string{"1"}, Damage: map[string]string{"1": "a page is damaged"}}
 	var sources []string
 	for _, finding := range judge(f.Facts).Findings {
 		for _, r := range lists.Filter(finding.Remedies, func(r Remedy) bool { return r.Playbook == "restore-v3" }) {
@@ -121,7 +121,7 @@ func TestOfferedSources(t *testing.T) {
 			3,
 			func(f *fixture) {
 				f.silenceHost(2)
-				f.Data = &etcd.Comparison{Missing: []string{"3"}}
+				f.Data = &examine.Comparison{Missing: []string{"3"}}
 			},
 			[]string{"snapshot_on=a lost=c", "snapshot_on=b lost=c"},
 		},
@@ -129,7 +129,7 @@ func TestOfferedSources(t *testing.T) {
 			3,
 			func(f *fixture) {
 				f.damageLeader("3")
-				f.Data = &etcd.Comparison{}
+				f.Data = &examine.Comparison{}
 			},
 			[]string{"snapshot_on=a even_if_healthy=true", "snapshot_on=b even_if_healthy=true"},
 		},
@@ -165,7 +165,7 @@ func TestDamagedLeaderStopsRepair(t *testing.T) {
 	}{
 		"a stopped member":           {func(f *fixture) { f.stop(1) }, "a,b,c"},
 		"a copy of another's data":   {(*fixture).runOnCopy, "a,b,c"},
-		"a member that has the keys": {func(f *fixture) { f.Data = &etcd.Comparison{Different: []string{"1"}} }, "a,b,c"},
+		"a member that has the keys": {func(f *fixture) { f.Data = &examine.Comparison{Different: []string{"1"}} }, "a,b,c"},
 		"a lost host":                {func(f *fixture) { f.silenceHost(1) }, "a,c"},
 	} {
 		f := withData(3)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // reinstall leaves a host without etcd, and returns it.
@@ -27,8 +27,8 @@ func installUnit(h *facts.Host) {
 // startPackage gives the package's cluster the IDs of member a, as if the cluster had grown from a package.
 func startPackage(h *facts.Host) {
 	h.NoUnit, h.State, h.DataDir = false, "active", "/var/lib/etcd"
-	alone := []datadir.OutlineMember{{ID: "1", PeerURLs: []string{"http://localhost:2380"}}}
-	h.Data = &datadir.Observation{Exists: true, Locked: true, LogReadable: true, Index: 4, Cluster: "c1", Member: "1", Outline: &datadir.Outline{Revision: 1, Members: alone}}
+	alone := []memberdata.OutlineMember{{ID: "1", PeerURLs: []string{"http://localhost:2380"}}}
+	h.Data = &memberdata.Observation{Exists: true, Locked: true, LogReadable: true, Index: 4, Cluster: "c1", Member: "1", Outline: &memberdata.Outline{Revision: 1, Members: alone}}
 }
 
 // listSteps returns what repair would try if nothing helped.

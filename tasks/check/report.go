@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/datatrial"
@@ -23,7 +23,7 @@ type Report struct {
 	Hosts     []*HostFacts           // in the order of Options.Hosts
 	Unapplied map[string][]Unapplied // by host; it lacks the hosts whose settings are not known
 	Speed     *Speed                 // nil without Options.SampleTime, or if the members are not known
-	Leases    etcd.Leases
+	Leases    examine.Leases
 	At        time.Time
 	Took      time.Duration
 	// TimedOut is the readings that have run out of time, and on which the repair of a fault depends. A check with a higher

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 func firstRemedy(f fixture) Remedy {
@@ -33,7 +33,7 @@ func TestPromotionInAnyDataCounts(t *testing.T) {
 }
 
 func TestDatabaseAheadOfLog(t *testing.T) {
-	trail := func(all ...*datadir.Observation) {
+	trail := func(all ...*memberdata.Observation) {
 		for _, d := range all {
 			d.Index, d.Commit, d.LogTrails, d.LogReadable, d.Problem = 90, 90, true, false, "the log is cut"
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/nextstart"
 )
 
 // oneLine is a finding with what ends it, in one line.
@@ -140,7 +140,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"another cluster serves": {
 			change: func(f *fixture) {
-				serves := etcd.Stray{ClusterID: "c0", Serves: true}
+				serves := examine.Stray{ClusterID: "c0", Serves: true}
 				f.Strays = []facts.Stray{{Host: "d", UnitRuns: true, Stray: serves}, {Host: "e", UnitRuns: true, Stray: serves}}
 			},
 			want: "critical stray-etcd d and e, needs data [d e], stop-stray hosts=d,e by hand",
@@ -212,12 +212,12 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"the program is gone": {
 			change: func(f *fixture) {
-				f.Hosts[0].Next = &configure.NextStart{Problems: []string{"it is gone"}, ProgramFails: true}
+				f.Hosts[0].Next = &nextstart.NextStart{Problems: []string{"it is gone"}, ProgramFails: true}
 			},
 			want: "warning next-start-fails a, needs program [a]",
 		},
 		"a setting would be refused": {
-			change: func(f *fixture) { f.Hosts[0].Next = &configure.NextStart{Problems: []string{"invalid value"}} },
+			change: func(f *fixture) { f.Hosts[0].Next = &nextstart.NextStart{Problems: []string{"invalid value"}} },
 			want:   "warning next-start-fails a, needs settings [a]",
 		},
 	} {

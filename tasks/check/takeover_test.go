@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/nextstart"
 )
 
 // leave adds the left run r1, which has masked these hosts.
@@ -37,7 +37,7 @@ func (f *fixture) swapFirst(points ...string) {
 func (f *fixture) changeLast(playbook, setting string, pending ...string) {
 	f.leave(playbook)
 	f.Hosts[2].Leftovers = facts.Leftovers{Run: "r1", Settings: []string{setting}}
-	f.Hosts[2].Next = &configure.NextStart{}
+	f.Hosts[2].Next = &nextstart.NextStart{}
 	f.Hosts[2].Next.Settings = pending
 }
 

@@ -9,12 +9,12 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/snapshot/remains"
 )
 
 // readUsable returns the result usable of etcd_data_dir, by which the recovery playbooks choose a survivor.
 func readUsable(t *testing.T, h *facts.Host) bool {
-	typ := snapshot.DataDir()
+	typ := remains.DataDir()
 	observed, err := json.Marshal(h.Data)
 	must(t, err)
 	state, err := typ.State(observed)

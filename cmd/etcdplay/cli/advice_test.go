@@ -23,7 +23,7 @@ import (
 	"mvdan.cc/sh/v3/shell"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
@@ -68,7 +68,7 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-var shippedFolder = regexp.MustCompile(`^(cmd/etcdplay|engine|hcl|tasks|playbooks$)`)
+var shippedFolder = regexp.MustCompile(`^(cmd/etcdplay|cmd/internal/(fleet|hosts|rehearsal|render)|engine|hcl|tasks|playbooks$)`)
 
 func TestAdviceFindsMistakes(t *testing.T) {
 	for source, want := range map[string]string{

@@ -16,7 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/server"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/scratch"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/backup"
 )
 
 // Options say how a site's etcdplay differs from the released one.

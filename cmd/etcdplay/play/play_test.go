@@ -13,11 +13,11 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/play"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/file"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 func TestMain(m *testing.M) {
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 var look = play.Request{Playbook: "testdata/look.hcl", Inventory: "testdata/inventory.hcl", Vars: []string{"path=/etc"}}
 
 func TestTakenName(t *testing.T) {
-	_, err := play.Open(play.Config{StateDir: t.TempDir(), Types: []*engine.Type{file.Remove()}}, look)
+	_, err := play.Open(play.Config{StateDir: t.TempDir(), Types: []*engine.Type{tasks.Find("remove")}}, look)
 	wantError(t, err, runs.ExitInput, "two task types called remove")
 }
 

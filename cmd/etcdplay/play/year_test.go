@@ -13,15 +13,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/play"
+	"github.com/etcdplay/etcdplay/cmd/internal/fleet"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks"
+	"github.com/etcdplay/etcdplay/tasks/export/snapshot"
 )
 
 // year is a site whose nights pass on the simulated clock of a synctest bubble. Runs, journals, the place and
@@ -47,7 +48,7 @@ type sampleResults struct {
 // sampleType stands for etcd_snapshot_save and etcd_snapshot_trial.
 func (y *year) sampleType() *engine.Type {
 	return engine.Define(engine.Spec[sampleArgs, struct{}, sampleResults]{
-		Name: "sample", Doc: "Writes a snapshot with its records.", Effect: engine.Change, Where: engine.Either, Independent: true, Aside: snapshot.Save().Aside,
+		Name: "sample", Doc: "Writes a snapshot with its records.", Effect: engine.Change, Where: engine.Either, Independent: true, Aside: tasks.Find("etcd_snapshot_save").Aside,
 		Observe: func(context.Context, engine.Look, sampleArgs) (struct{}, error) { return struct{}{}, nil },
 		Plan: func(engine.Planning, sampleArgs, struct{}) (engine.Planned, sampleResults) {
 			return engine.Planned{Needed: true, Summary: "a snapshot", Unknown: []string{"path", "size"}}, sampleResults{}

@@ -20,7 +20,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
-	"github.com/etcdplay/etcdplay/engine/conn/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/conn/internal/leasefile"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/program"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/systemd"
 )
@@ -98,20 +98,20 @@ func findProgram(name string) (string, error) {
 // SwapLease uses the same file as an engine that connects to this machine over SSH as the
 // same user.
 func (h *host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, error) {
-	dir, err := lease.Dir()
+	dir, err := leasefile.Dir()
 	if err != nil {
 		return conn.Lease{}, err
 	}
-	return lease.Swap(ctx, dir, old, claim)
+	return leasefile.Swap(ctx, dir, old, claim)
 }
 
 // ExchangeNotes uses the same run notes as an engine that connects to this machine over SSH as the same user.
 func (h *host) ExchangeNotes(ctx context.Context, changes map[string]string) ([]string, error) {
-	dir, err := lease.NotesDir()
+	dir, err := leasefile.NotesDir()
 	if err != nil {
 		return nil, err
 	}
-	return lease.ExchangeNotes(ctx, dir, changes)
+	return leasefile.ExchangeNotes(ctx, dir, changes)
 }
 
 func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {

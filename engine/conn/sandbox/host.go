@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
-	"github.com/etcdplay/etcdplay/engine/conn/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/conn/internal/leasefile"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/program"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -181,7 +181,7 @@ func (h *host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 	if err := h.checkOn(ctx); err != nil {
 		return conn.Lease{}, err
 	}
-	return lease.Swap(ctx, filepath.Join(h.dir, leasesDir, h.name), old, claim)
+	return leasefile.Swap(ctx, filepath.Join(h.dir, leasesDir, h.name), old, claim)
 }
 
 // ExchangeNotes keeps the run notes beside the lease.
@@ -189,7 +189,7 @@ func (h *host) ExchangeNotes(ctx context.Context, changes map[string]string) ([]
 	if err := h.checkOn(ctx); err != nil {
 		return nil, err
 	}
-	return lease.ExchangeNotes(ctx, filepath.Join(h.dir, leasesDir, h.name, "notes"), changes)
+	return leasefile.ExchangeNotes(ctx, filepath.Join(h.dir, leasesDir, h.name, "notes"), changes)
 }
 
 // Dial connects from this process: the hosts of a sandbox share its network.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/conn/internal/leasefile"
 )
 
 var _ conn.Leaser = (*Host)(nil)
@@ -40,14 +40,14 @@ func (h *Host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 // ExchangeNotes stores each line of changes as a run note with that name, or removes the note if the line is empty. It
 // returns all notes of the host afterwards. They are files beside the host's epoch, and survive a reboot.
 func (h *Host) ExchangeNotes(ctx context.Context, changes map[string]string) ([]string, error) {
-	if err := lease.CheckNotes(changes); err != nil {
+	if err := leasefile.CheckNotes(changes); err != nil {
 		return nil, h.wrapError("run notes", "", err)
 	}
 	script := []string{"notes"}
 	for name, line := range changes {
 		script = append(script, quote(name, line))
 	}
-	a, err := h.runReadOnly(ctx, strings.Join(script, " "), lease.MaxNotes) // repeating it is harmless
+	a, err := h.runReadOnly(ctx, strings.Join(script, " "), leasefile.MaxNotes) // repeating it is harmless
 	switch {
 	case err != nil:
 		return nil, h.wrapError("run notes", "", err)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
 )
 

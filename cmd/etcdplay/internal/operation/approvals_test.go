@@ -15,7 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	gossh "golang.org/x/crypto/ssh"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/approval"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/approval"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"

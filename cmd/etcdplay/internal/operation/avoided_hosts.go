@@ -9,12 +9,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 // onlyBacksUp reports whether the playbook stores a backup, and cannot change the cluster.
 func (b *Binding) onlyBacksUp() bool {
-	return !runs.ChangesCluster(b.Program) && b.playbook.Runs(backup.Store().Name)
+	return !runs.ChangesCluster(b.Program) && b.playbook.Runs(tasks.BackupStore().Name)
 }
 
 // reportAvoided adds a warning to the plan for each host that a backup leaves out because of its host key. If the plan has

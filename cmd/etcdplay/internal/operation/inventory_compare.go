@@ -21,7 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/export/snapshot"
 )
 
 // hostPatience limits each reading of the members' hosts for a comparison.

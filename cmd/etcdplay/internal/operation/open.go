@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/approval"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/approval"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"

@@ -15,9 +15,9 @@ package operation
 import (
 	"errors"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/reenact"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
+	"github.com/etcdplay/etcdplay/cmd/internal/fleet"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 

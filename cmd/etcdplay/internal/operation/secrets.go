@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/export/etcd"
 )
 
 // separateSecrets gives the invocation the values that may be recorded, and has all others scrubbed.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks"
 )
 
 // markLogs lets the logs of a fleet run expire that leaves its clusters as they are, and has no saved plan.
@@ -29,7 +29,7 @@ func (op *Operation) prepareState(p *Plan) {
 	if retention.IsNearlyFull(op.state) {
 		retention.FreeReserves(op.state)
 		if op.Past == nil && p.Plan != nil {
-			backup.MakeRoom(op.state, p.Plan)
+			tasks.MakeRoomForBackup(op.state, p.Plan)
 		}
 	}
 }

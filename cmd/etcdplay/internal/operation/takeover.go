@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // checkTakeovers refuses an incomplete ID before the plan. Only the machine of a run could complete its ID.
@@ -46,5 +46,5 @@ func findMasker(ctx context.Context, host conn.Reader, unit string) (string, err
 	if err != nil {
 		return "", err
 	}
-	return systemd.MaskedBy(ctx, host, u)
+	return etcdunit.MaskedBy(ctx, host, u)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/backup"
 )
 
 // tidyState removes the plain data that ended commands have left in the state directory. It returns warnings about what stays.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/internal/fleet"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 

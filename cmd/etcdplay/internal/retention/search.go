@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/file"
+	"github.com/etcdplay/etcdplay/tasks/export/snapshot"
 )
 
 // Search finds what runs have left on the hosts of one cluster, beyond the results of their tasks. A killed task has
@@ -25,7 +25,7 @@ import (
 type Search struct {
 	// ListNamed returns the paths on a host that are named after its member's data, by the ID in their name. The error
 	// is ErrNoHost if the inventory does not have the host.
-	ListNamed func(ctx context.Context, host string) (map[string][]file.NamedAfterData, error)
+	ListNamed func(ctx context.Context, host string) (map[string][]snapshot.NamedAfterData, error)
 	// ListStaged returns the staged copies of an aborted run, by host.
 	ListStaged func(ctx context.Context, id string) (map[string][]string, error)
 
@@ -33,7 +33,7 @@ type Search struct {
 }
 
 type listing struct {
-	byRun map[string][]file.NamedAfterData
+	byRun map[string][]snapshot.NamedAfterData
 	err   error
 }
 
@@ -78,7 +78,7 @@ func (s *Search) Complete(ctx context.Context, r *Run, further ...string) error 
 	return err
 }
 
-func (s *Search) listHost(ctx context.Context, host string) (map[string][]file.NamedAfterData, error) {
+func (s *Search) listHost(ctx context.Context, host string) (map[string][]snapshot.NamedAfterData, error) {
 	l, isListed := s.listings[host]
 	if !isListed {
 		l.byRun, l.err = s.ListNamed(ctx, host)
@@ -115,7 +115,7 @@ var (
 
 // hasNamed reports whether the run has given a file its name: etcdplay uses that name, or the run journal has it. A copy
 // that somebody has made, such as etcd.keep-ID or etcd.before-ID.1, has neither.
-func (r *Run) hasNamed(n file.NamedAfterData) bool {
+func (r *Run) hasNamed(n snapshot.NamedAfterData) bool {
 	suffix := strings.ReplaceAll(n.Suffix, r.ID, "/")
 	if ownSuffix.MatchString(suffix) || (path.Base(n.Dir) == "member" && ownMemberSuffix.MatchString(suffix)) {
 		return true

@@ -9,10 +9,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
-// runVerb runs a verb of tasks/onhost. It returns only if that cannot be started.
+// runVerb runs a verb of engine/onhost. It returns only if that cannot be started.
 func runVerb(args []string) int {
 	fmt.Fprintln(os.Stderr, "etcdplay:", onhost.RunCompanion("", append([]string{onhost.Command}, args...)...))
 	return 2

@@ -1,4 +1,4 @@
-// Package server starts what needs etcd's server: the verbs of tasks/onhost, and the etcd of a sandbox.
+// Package server starts what needs etcd's server: the verbs of engine/onhost, and the etcd of a sandbox.
 // It also starts scenarios. A release has all these in its companion program, see cmd/companion; any
 // other build links them. It must not know the command line.
 package server
@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
 // ServeHost ends the process if it is the copy that a task has started on a host, after it has done

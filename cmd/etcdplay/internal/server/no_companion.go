@@ -5,11 +5,11 @@ package server
 import (
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/etcdserver"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
-// runVerb runs a verb of tasks/onhost and returns the exit code.
+// runVerb runs a verb of engine/onhost and returns the exit code.
 func runVerb(args []string) int { return onhost.Main(tasks.Verbs(), args) }
 
 // runScenario runs one scenario and returns the exit code.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/dist/program"
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
+	"github.com/etcdplay/etcdplay/cmd/internal/program"
 )
 
 // readDigest returns a text that changes with the Go version and with each file that the program may be built from.

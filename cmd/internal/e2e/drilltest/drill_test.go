@@ -19,7 +19,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // interrupted ends at a signal, so that drills remove their sandboxes, which would outlive the test.

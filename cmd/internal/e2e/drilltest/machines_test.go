@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/e2e/drill"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/shellword"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/e2e/drill"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 

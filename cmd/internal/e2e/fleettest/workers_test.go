@@ -14,8 +14,8 @@ import (
 
 	"go.temporal.io/sdk/client"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/fleet"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/released"
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
-	"github.com/etcdplay/etcdplay/cmd/programtest/load"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/e2e/drill"
-	"github.com/etcdplay/etcdplay/cmd/programtest/load"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest/load"
 )
 
 // useMembers starts clients of the members of the first hosts, on the operator's machine.

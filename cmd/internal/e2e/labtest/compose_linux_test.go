@@ -15,7 +15,7 @@ const composeUp = "docker compose --project-directory /opt/stack up --detach"
 // TestComposeRunner holds Compose to the suite that units and static pods pass too.
 func TestComposeRunner(t *testing.T) {
 	c := installContainers(t, "compose-environment")
-	c.runSuite("tasks/etcdunit", "^TestLabRunner$")
+	c.runSuite("tasks/internal/host/etcdunit", "^TestLabRunner$")
 	c.awaitGreeting(1, 2, 3)
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // newEngineLab is newBareLab with "docker" or "podman" on its hosts. An installation gets its image from the function

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // TestLabInstalled holds that clusters work that etcdplay did not make, where systemd,

@@ -59,7 +59,7 @@ func (k kube) restartMember() {
 
 // runRunnerSuite holds the static pod to the suite that units pass too.
 func (k kube) runRunnerSuite() {
-	k.runSuite("tasks/etcdunit", "^TestLabRunner$")
+	k.runSuite("tasks/internal/host/etcdunit", "^TestLabRunner$")
 	k.awaitServers(2)
 	k.expectWhole(1, 2, 3)
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // kubeStep is a test that begins with a healthy control plane.

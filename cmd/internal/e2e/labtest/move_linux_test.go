@@ -8,7 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest/load"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest/load"
 )
 
 // TestLabMove moves three members to three new hosts under load, and measures from outside what the cluster

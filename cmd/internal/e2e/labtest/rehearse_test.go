@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // TestLabRehearse rehearses on hosts that are like real ones: first nothing is wrong. Then the unit

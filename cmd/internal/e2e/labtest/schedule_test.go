@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
+	"github.com/etcdplay/etcdplay/engine/s3test"
 )
 
 // gateway starts an S3 server on the operator's machine, with the bucket backups, and returns the

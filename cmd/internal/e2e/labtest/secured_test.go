@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // life is that of one cluster: what one playbook leaves is what the next begins

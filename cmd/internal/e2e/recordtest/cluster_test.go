@@ -21,10 +21,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
+	"github.com/etcdplay/etcdplay/engine/s3test"
 )
 
 // cluster is three members, or as many as asked for, of genuine etcd, with the backup destination disk, and a receiver of notifications.

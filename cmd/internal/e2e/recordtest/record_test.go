@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
-	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
+	"github.com/etcdplay/etcdplay/engine/s3test"
 )
 
 func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }

@@ -17,8 +17,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
-	"github.com/etcdplay/etcdplay/cmd/programtest/load"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
-	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
+	"github.com/etcdplay/etcdplay/engine/s3test"
 )
 
 // BenchmarkBackup stores a database of 1 GiB (with -short: 64 MiB) of three members in an S3 storage:

@@ -21,8 +21,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/playbooks"
 )

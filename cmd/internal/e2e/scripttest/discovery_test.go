@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // die ends a program of a script.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/sample"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 var guideScript = filepath.Join("testdata", "guide.txtar")

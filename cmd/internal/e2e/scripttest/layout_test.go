@@ -18,8 +18,8 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 

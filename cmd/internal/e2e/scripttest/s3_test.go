@@ -7,7 +7,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
+	"github.com/etcdplay/etcdplay/engine/s3test"
 )
 
 type s3Key struct{}

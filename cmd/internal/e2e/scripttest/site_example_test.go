@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 )
 
 // TestSiteExample runs the scenarios of playbooks/site-example as a site would: with the released program

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 var (

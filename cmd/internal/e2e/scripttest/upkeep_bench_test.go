@@ -13,8 +13,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 

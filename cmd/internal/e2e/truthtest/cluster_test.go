@@ -19,7 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/dev/rig"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/playbooks"

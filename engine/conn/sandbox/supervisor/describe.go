@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/internal/unitfile"
 )
 
 // describe returns the properties that systemd would report for the unit.

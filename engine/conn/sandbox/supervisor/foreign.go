@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/internal/unitfile"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/program"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/internal/unitfile"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 

@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcdplay/etcdplay/engine/conn/internal/program"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/internal/unitfile"
 )
 
 // process is a child of the supervisor, the leader of its own process group.

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/internal/unitfile"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 

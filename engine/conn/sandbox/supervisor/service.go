@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/internal/unitfile"
 )
 
 // state is the state of a service. The values are systemd's names of sub-states.

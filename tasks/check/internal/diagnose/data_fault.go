@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/datatrial"
 )
 
@@ -105,7 +105,7 @@ func (j *judge) mayBeFixed(m world.Member) bool {
 
 // wasElectedOnOldWAL reports whether the WAL is an old copy on which a leader was elected, and which has no writes since.
 // Its member votes for no member that has the committed entries. Without a raft snapshot, etcd exits whenever it leads one.
-func (j *judge) wasElectedOnOldWAL(d *datadir.Observation) bool {
+func (j *judge) wasElectedOnOldWAL(d *memberdata.Observation) bool {
 	if j.HasQuorum() || !d.LogReadable || d.Snap > 0 {
 		return false
 	}
@@ -143,7 +143,7 @@ func (j *judge) canFillWAL(h *facts.Host) bool {
 }
 
 // canSendEntries reports whether the member is a voter with all entries that the database in d has applied.
-func (j *judge) canSendEntries(m world.Member, d *datadir.Observation) bool {
+func (j *judge) canSendEntries(m world.Member, d *memberdata.Observation) bool {
 	own := j.Host(m.Host).Data
 	switch {
 	case m.Learner:

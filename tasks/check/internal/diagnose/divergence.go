@@ -4,8 +4,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // Divergence is why the data on a host may have writes that are nowhere else, although the cluster is not behind it.
@@ -79,8 +79,8 @@ func (j *judge) runsWithoutOwnQuorum(h *facts.Host) bool {
 	if o == nil || !h.Runs() || !h.Data.Locked || !j.isOwnData(h) {
 		return false
 	}
-	voters := lists.Filter(o.Members, func(m datadir.OutlineMember) bool { return !m.Learner })
-	available := lists.Count(voters, func(stored datadir.OutlineMember) bool {
+	voters := lists.Filter(o.Members, func(m memberdata.OutlineMember) bool { return !m.Learner })
+	available := lists.Count(voters, func(stored memberdata.OutlineMember) bool {
 		m := j.memberWith(stored.ID)
 		return m == nil || m.Health != world.Healthy
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // addDoubts marks the machines whose member or data must not be given up before a person has looked.
@@ -51,7 +51,7 @@ func (j *judge) hasSuspiciousLoss(h *facts.Host) bool {
 // suggests that. Unless the loss is suspicious, another WAL or disk is mostly somebody's copy.
 func (j *judge) findDoubt(h *facts.Host, isSuspicious bool) *Obstacle {
 	otherWALs := lists.Filter(h.OtherWALs, func(dir string) bool {
-		isDefault := dir == ondisk.DefaultDirs(h.DataDir).WAL
+		isDefault := dir == rawformat.DefaultDirs(h.DataDir).WAL
 		return isSuspicious || isDefault || j.anyHost(func(other *facts.Host) bool { return other.WALDir == dir })
 	})
 	cut := j.findCutHosts(h)

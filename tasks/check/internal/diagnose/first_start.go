@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // This file is about members that were added, and have never served.
@@ -21,7 +21,7 @@ func (j *judge) forgetBlankData() {
 			return h
 		}
 		empty := *h
-		empty.Data = &datadir.Observation{}
+		empty.Data = &memberdata.Observation{}
 		return &empty
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -77,7 +77,7 @@ func (j *judge) isOwnData(h *facts.Host) bool {
 	own := j.memberOn(h.Name)
 	isKnownOnlyByAddress := own != nil && own.ID == ""
 	switch {
-	case slices.ContainsFunc(d.Outline.Members, func(m datadir.OutlineMember) bool { return j.memberWith(m.ID) != nil }):
+	case slices.ContainsFunc(d.Outline.Members, func(m memberdata.OutlineMember) bool { return j.memberWith(m.ID) != nil }):
 		return true
 	case !isKnownOnlyByAddress:
 		return false
@@ -85,21 +85,21 @@ func (j *judge) isOwnData(h *facts.Host) bool {
 		return j.listsInventoryURL(h)
 	}
 	// All hosts have new addresses, and none has a WAL of this cluster.
-	return j.listsHost(h, func(m datadir.OutlineMember, spec engine.HostSpec) bool {
+	return j.listsHost(h, func(m memberdata.OutlineMember, spec engine.HostSpec) bool {
 		return m.Name == cmp.Or(spec.Member.Name, spec.Name)
 	})
 }
 
 func (j *judge) listsInventoryURL(h *facts.Host) bool {
-	return j.listsHost(h, func(m datadir.OutlineMember, spec engine.HostSpec) bool {
+	return j.listsHost(h, func(m memberdata.OutlineMember, spec engine.HostSpec) bool {
 		return sharesURL(m.PeerURLs, spec.Member.PeerURLs)
 	})
 }
 
 // listsHost reports whether the database on h has a member that fits a host of the inventory.
-func (j *judge) listsHost(h *facts.Host, fits func(datadir.OutlineMember, engine.HostSpec) bool) bool {
+func (j *judge) listsHost(h *facts.Host, fits func(memberdata.OutlineMember, engine.HostSpec) bool) bool {
 	o := h.Outline()
-	return o != nil && slices.ContainsFunc(o.Members, func(m datadir.OutlineMember) bool {
+	return o != nil && slices.ContainsFunc(o.Members, func(m memberdata.OutlineMember) bool {
 		return slices.ContainsFunc(j.InventoryHosts, func(spec engine.HostSpec) bool { return fits(m, spec) })
 	})
 }
@@ -184,7 +184,7 @@ func (j *judge) listStoredMembers() []world.Member {
 
 // findStoredMembership returns the database that goes furthest, and the IDs that are voters in any database: one beside
 // a truncated WAL may lack a promotion.
-func (j *judge) findStoredMembership() (furthest *datadir.Outline, voters map[string]bool) {
+func (j *judge) findStoredMembership() (furthest *memberdata.Outline, voters map[string]bool) {
 	var highest uint64
 	voters = map[string]bool{}
 	for _, h := range j.Hosts {

@@ -8,7 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // Days that a certificate should still be valid for.
@@ -37,7 +37,7 @@ func (j *judge) judgeCertificates() {
 // judgeExpiry has one finding for all certificates that expire soon, because they are usually renewed together. It
 // returns their hosts.
 func (j *judge) judgeExpiry() (expiring []string) {
-	var soon []etcd.Certificate
+	var soon []trust.Certificate
 	var members, expired []string
 	for _, p := range j.ListPresented() {
 		for _, c := range p.Certificates {
@@ -55,7 +55,7 @@ func (j *judge) judgeExpiry() (expiring []string) {
 	if len(soon) == 0 {
 		return nil
 	}
-	first := slices.MinFunc(soon, func(a, b etcd.Certificate) int { return a.Until.Compare(b.Until) })
+	first := slices.MinFunc(soon, func(a, b trust.Certificate) int { return a.Until.Compare(b.Until) })
 	f := j.addShared(expiryLevel(first.Until, j.Now), "certificate-expires", members, CertificatesExpire{len(soon), first})
 	if first.Until.Before(j.Now) {
 		f.require(NeedCertificate, expired...)
@@ -164,9 +164,9 @@ func (j *judge) judgeClientCertificatesOnHosts(renewed []string) {
 
 // explainsRefusal reports whether one of these certificates, or etcdplay's own, is a
 // reason for the refusal. It has a finding of its own then.
-func (j *judge) explainsRefusal(certificates []etcd.Certificate) bool {
+func (j *judge) explainsRefusal(certificates []trust.Certificate) bool {
 	ownHasExpired := !j.ClientUntil.IsZero() && j.ClientUntil.Before(j.Now)
-	return ownHasExpired || slices.ContainsFunc(certificates, func(c etcd.Certificate) bool {
+	return ownHasExpired || slices.ContainsFunc(certificates, func(c trust.Certificate) bool {
 		return !c.Peer && (c.WrongName != "" || j.hasExpired(c))
 	})
 }
@@ -174,15 +174,15 @@ func (j *judge) explainsRefusal(certificates []etcd.Certificate) bool {
 // explainsSilence reports whether one of these certificates has expired that a member shows
 // the others. It has a finding of its own then: they refuse the member, which does not serve
 // clients before it has reached them.
-func (j *judge) explainsSilence(certificates []etcd.Certificate) bool {
-	return slices.ContainsFunc(certificates, func(c etcd.Certificate) bool { return c.Peer && j.hasExpired(c) })
+func (j *judge) explainsSilence(certificates []trust.Certificate) bool {
+	return slices.ContainsFunc(certificates, func(c trust.Certificate) bool { return c.Peer && j.hasExpired(c) })
 }
 
-func (j *judge) hasExpired(c etcd.Certificate) bool {
+func (j *judge) hasExpired(c trust.Certificate) bool {
 	return (c.Until.Before(j.Now) && !c.Automatic) || j.hasExpiredCA(c)
 }
 
-func (j *judge) hasExpiredCA(c etcd.Certificate) bool {
+func (j *judge) hasExpiredCA(c trust.Certificate) bool {
 	return !c.AuthorityUntil.IsZero() && c.AuthorityUntil.Before(j.Now)
 }
 

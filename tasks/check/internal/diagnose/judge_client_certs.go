@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // findOpenMembers returns the members that admit clients without the certificate that the inventory requires, now
@@ -50,14 +50,14 @@ func showsSettings(h *facts.Host) bool { return h.Start.Known && h.Start.PeerLis
 
 // admitsAll reports whether a member serves https to clients without a certificate. Its host counts more than a
 // handshake, which may have ended at a proxy.
-func admitsAll(h *facts.Host, shown []etcd.Certificate) bool {
+func admitsAll(h *facts.Host, shown []trust.Certificate) bool {
 	if !showsSettings(h) {
-		return slices.ContainsFunc(shown, func(c etcd.Certificate) bool { return !c.Peer && c.AdmitsAll })
+		return slices.ContainsFunc(shown, func(c trust.Certificate) bool { return !c.Peer && c.AdmitsAll })
 	}
 	changesCA := func(c facts.Change) bool {
 		return c.Flag == "trusted-ca-file" && (c.Now.Value == "" || c.Next.Value == "")
 	}
-	asks := slices.ContainsFunc(shown, func(c etcd.Certificate) bool { return !c.Peer && c.AsksCaller }) // also with only client-cert-auth
+	asks := slices.ContainsFunc(shown, func(c trust.Certificate) bool { return !c.Peer && c.AsksCaller }) // also with only client-cert-auth
 	return slices.ContainsFunc(h.Changes, changesCA) || (!h.Start.HasClientCA && !asks)
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/quorum"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 // judgeOutage is for a cluster without a quorum, also if no member answers. Its finding names all voters

@@ -8,7 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 // areDisconnected reports whether two members answer, and have no connection to each other.
@@ -147,8 +147,8 @@ func (j *judge) isUnasked(m world.Member) bool {
 	if !advertisesOnlyLocal || slices.ContainsFunc(m.PeerURLs, facts.IsLocal) {
 		return false
 	}
-	known := lists.Filter(j.Members, func(f etcd.MemberFacts) bool { return f.ConnectedKnown })
-	return len(known) == 0 || slices.ContainsFunc(known, func(f etcd.MemberFacts) bool { return slices.Contains(f.Connected, m.ID) })
+	known := lists.Filter(j.Members, func(f examine.MemberFacts) bool { return f.ConnectedKnown })
+	return len(known) == 0 || slices.ContainsFunc(known, func(f examine.MemberFacts) bool { return slices.Contains(f.Connected, m.ID) })
 }
 
 // judgeUnasked has one finding for all such members.

@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
 )
 
 // Choice is one way to make one cluster of several.
@@ -101,7 +101,7 @@ func (j *judge) hostOfInstance(i facts.Instance) string {
 	if j.HasInventory() {
 		return cmp.Or(i.Hosts...)
 	}
-	return i.NameAmong(lists.Map(j.Instances, func(o facts.Instance) etcd.Instance { return o.Instance }))
+	return i.NameAmong(lists.Map(j.Instances, func(o facts.Instance) etcdclient.Instance { return o.Instance }))
 }
 
 // judgeTwin is for a spare on which the package has started a cluster of its own.

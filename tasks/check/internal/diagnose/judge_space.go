@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 const (
@@ -46,7 +46,7 @@ func (j *judge) judgeSpace() {
 	}
 }
 
-func (j *judge) judgeNearQuota(m etcd.MemberFacts) {
+func (j *judge) judgeNearQuota(m examine.MemberFacts) {
 	p := NearQuota{Member: m, Percent: percent(m.Size, m.Quota), Mostly: classifyContent(m)}
 	level := Warning
 	if p.Percent >= quotaCritical {
@@ -69,7 +69,7 @@ func (j *judge) judgeNearQuota(m etcd.MemberFacts) {
 	j.adviseAutoCompaction(f)
 }
 
-func classifyContent(m etcd.MemberFacts) Content {
+func classifyContent(m examine.MemberFacts) Content {
 	switch {
 	case m.InUse > 0 && percent(m.InUse, m.Quota) < quotaWarning*3/4:
 		return UnusedPages
@@ -81,7 +81,7 @@ func classifyContent(m etcd.MemberFacts) Content {
 
 // fullest returns the observation of the member whose database is nearest to its quota; zero if
 // no quota is known.
-func (j *judge) fullest() (full etcd.MemberFacts) {
+func (j *judge) fullest() (full examine.MemberFacts) {
 	for _, f := range j.Members {
 		if f.Quota > 0 && (full.Quota == 0 || percent(f.Size, f.Quota) > percent(full.Size, full.Quota)) {
 			full = f

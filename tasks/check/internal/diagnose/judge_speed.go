@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 // Above these limits, etcd's own rules for Prometheus raise an alert.
@@ -39,7 +39,7 @@ func (j *judge) judgeSpeed() {
 	j.judgeElections()
 }
 
-func (j *judge) judgeDiskSpeed(m etcd.MemberFacts) {
+func (j *judge) judgeDiskSpeed(m examine.MemberFacts) {
 	isSlowNow := slices.ContainsFunc(j.Findings, func(f *Finding) bool {
 		return f.Delay > 0 && f.About == j.Label(m.ID) && (f.Level > Note || j.Pace.IsWanted)
 	})
@@ -76,7 +76,7 @@ func (j *judge) listLeaderMoves(id string) []Remedy {
 	return []Remedy{j.newRemedy(LosesNothing, "move-leader").leaveToPerson()}
 }
 
-func rateLatency(l etcd.Latency, advised, alert, critical time.Duration) Level {
+func rateLatency(l examine.Latency, advised, alert, critical time.Duration) Level {
 	switch {
 	case l.Count < enoughMeasured || l.P99 <= advised:
 		return Fine
@@ -92,8 +92,8 @@ func rateLatency(l etcd.Latency, advised, alert, critical time.Duration) Level {
 // the one that has seen most of them per hour is reported. A few changes are those of
 // restarts and defragmentations, which move the leader on purpose.
 func (j *judge) judgeElections() {
-	var worst etcd.MemberFacts
-	perHour := func(f etcd.MemberFacts) float64 { return float64(f.LeaderChanges) / max(f.Running.Hours(), 1) }
+	var worst examine.MemberFacts
+	perHour := func(f examine.MemberFacts) float64 { return float64(f.LeaderChanges) / max(f.Running.Hours(), 1) }
 	for _, f := range j.Members {
 		if perHour(f) > perHour(worst) {
 			worst = f
@@ -107,7 +107,7 @@ func (j *judge) judgeElections() {
 // judgeClocks compares the clocks of the members. Each is only known to lie between two
 // limits, so the difference is the least that is certain.
 func (j *judge) judgeClocks() {
-	var first, last etcd.MemberFacts // the clock that is furthest behind, and ahead
+	var first, last examine.MemberFacts // the clock that is furthest behind, and ahead
 	known := 0
 	for _, f := range j.Members {
 		if f.ClockMin == 0 && f.ClockMax == 0 {

@@ -6,7 +6,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // judgeTimers has one finding for each timer at most. An update also cures a failure that the old copy has
@@ -42,7 +43,7 @@ func (j *judge) followsMembers(t facts.Timer) bool {
 
 // refusesClient reports whether a member trusts only other CAs than that of the certificate.
 func (j *judge) refusesClient(certificate pki.Chain) bool {
-	return slices.ContainsFunc(j.Members, func(m etcd.MemberFacts) bool {
-		return slices.ContainsFunc(m.Certificates, func(shown etcd.Certificate) bool { return !shown.Peer && shown.Accepts.Exclude(certificate) })
+	return slices.ContainsFunc(j.Members, func(m examine.MemberFacts) bool {
+		return slices.ContainsFunc(m.Certificates, func(shown trust.Certificate) bool { return !shown.Peer && shown.Accepts.Exclude(certificate) })
 	})
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // judgeTLSFiles has one finding for all hosts whose TLS files do not work.
@@ -49,7 +49,7 @@ func (j *judge) listUnreportedProblems(h *facts.Host) []string {
 	if !slices.ContainsFunc(presented, j.hasExpired) {
 		problems = append(problems, h.Certificates.Expired...)
 	}
-	if !slices.ContainsFunc(presented, func(c etcd.Certificate) bool { return c.WrongName != "" }) {
+	if !slices.ContainsFunc(presented, func(c trust.Certificate) bool { return c.WrongName != "" }) {
 		problems = append(problems, h.Certificates.Names...)
 	}
 	return problems

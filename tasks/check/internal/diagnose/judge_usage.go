@@ -3,7 +3,7 @@ package diagnose
 import (
 	"slices"
 
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 // The limits above which clients may be leaking watchers or leases. A large site can mean such numbers, so they cause notes.
@@ -26,13 +26,13 @@ func (j *judge) judgeUsage() {
 	var keys int64
 	for _, m := range j.Members {
 		keys = max(keys, m.Keys)
-		usual, known := j.findUsual(m, func(o etcd.MemberFacts) int64 { return o.Watchers })
+		usual, known := j.findUsual(m, func(o examine.MemberFacts) int64 { return o.Watchers })
 		standsOut := known && m.Watchers >= max(notableWatchers, watcherRatio*usual)
 		if standsOut || m.Watchers >= manyWatchers {
 			j.add(Note, "many-watchers", j.Label(m.ID), ManyWatchers{m.Watchers, usual})
 		}
 
-		usual, known = j.findUsual(m, func(o etcd.MemberFacts) int64 { return o.Memory })
+		usual, known = j.findUsual(m, func(o examine.MemberFacts) int64 { return o.Memory })
 		unexplained := m.Memory - 2*m.Size
 		standsOut = known && unexplained >= notableMemory && m.Memory >= memoryRatio*usual
 		if standsOut || unexplained >= muchMemory {
@@ -45,7 +45,7 @@ func (j *judge) judgeUsage() {
 }
 
 // findUsual returns the lower median of a figure, among the other members whose metrics were read.
-func (j *judge) findUsual(m etcd.MemberFacts, figure func(etcd.MemberFacts) int64) (usual int64, known bool) {
+func (j *judge) findUsual(m examine.MemberFacts, figure func(examine.MemberFacts) int64) (usual int64, known bool) {
 	var values []int64
 	for _, other := range j.Members {
 		if other.ID != m.ID && other.WatchersKnown {

@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // JudgeV2Keys is Judge for the code v2-keys alone. It needs only LiveV2Keys.
@@ -65,7 +65,7 @@ func (j *judge) classifyV2(h *facts.Host) recovery.V2 {
 		return recovery.NoV2Keys
 	}
 	isIntact := j.isOwnData(h) && h.Data.LogReadable && h.Data.Problem == "" && !h.Data.Removed
-	hasUsualWAL := !ondisk.Dirs{Data: h.DataDir, WAL: h.WALDir}.HasSeparateWAL()
+	hasUsualWAL := !rawformat.Dirs{Data: h.DataDir, WAL: h.WALDir}.HasSeparateWAL()
 	switch {
 	case !isIntact, !hasUsualWAL, !h.Supervisor().IsUnit, j.runsOtherCluster():
 		return recovery.V2Stranded

@@ -5,11 +5,12 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/flaws"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/compaction"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -134,7 +135,7 @@ type (
 	// NoSpaceAlarm remains until it is disarmed, also if there is room again.
 	NoSpaceAlarm struct {
 		RaisedBy []string
-		Fullest  etcd.MemberFacts
+		Fullest  examine.MemberFacts
 	}
 	// CorruptAlarm says that etcd has found members with different data.
 	CorruptAlarm struct {
@@ -186,15 +187,15 @@ type (
 	Fragmented struct{ Unused int64 }
 	// NearQuota is the fullest database.
 	NearQuota struct {
-		Member  etcd.MemberFacts
+		Member  examine.MemberFacts
 		Percent int64
 		Mostly  Content
 	}
 	// NoCompaction is a history that grows, and that nothing is seen to compact.
 	NoCompaction struct {
 		Settings compaction.Settings
-		Fullest  etcd.MemberFacts // zero if no quota is known
-		Percent  int64            // of its quota that is in use
+		Fullest  examine.MemberFacts // zero if no quota is known
+		Percent  int64               // of its quota that is in use
 	}
 )
 
@@ -254,10 +255,10 @@ type (
 	// CertificatesExpire soon, or have expired.
 	CertificatesExpire struct {
 		Count int
-		First etcd.Certificate
+		First trust.Certificate
 	}
 	// AutomaticCertificateExpires is one that etcd has generated itself.
-	AutomaticCertificateExpires struct{ Certificate etcd.Certificate }
+	AutomaticCertificateExpires struct{ Certificate trust.Certificate }
 	// CAExpires soon, or has expired.
 	CAExpires struct {
 		Name  string
@@ -309,16 +310,16 @@ type (
 // Problems of speed.
 type (
 	// FsyncSlow is the disk of the WAL.
-	FsyncSlow struct{ Member etcd.MemberFacts }
+	FsyncSlow struct{ Member examine.MemberFacts }
 	// CommitSlow is the disk of the database.
-	CommitSlow struct{ Member etcd.MemberFacts }
+	CommitSlow struct{ Member examine.MemberFacts }
 	// PeerSlow is the round trip to the member with the ID To.
 	PeerSlow struct {
-		Member etcd.MemberFacts
+		Member examine.MemberFacts
 		To     string
 	}
 	// LeaderChanges has the member that has seen most of them.
-	LeaderChanges struct{ Member etcd.MemberFacts }
+	LeaderChanges struct{ Member examine.MemberFacts }
 	// DiskSlow was measured in the window, as were the following.
 	DiskSlow struct {
 		Member      world.Member

@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // offerRenewal completes a finding on certificates that new ones would end. It comes after the finding has got its need.
@@ -15,7 +15,7 @@ func (j *judge) offerRenewal(f *Finding) {
 		f.advise(RenewByManager)
 		return
 	}
-	presented := lists.FlatMap(j.ListPresented(), func(p facts.Presented) []etcd.Certificate { return p.Certificates })
+	presented := lists.FlatMap(j.ListPresented(), func(p facts.Presented) []trust.Certificate { return p.Certificates })
 	if slices.ContainsFunc(presented, j.hasExpiredCA) {
 		f.advise(RenewByRotation)
 		return

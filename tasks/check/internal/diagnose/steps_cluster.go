@@ -8,7 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // remedyForNewCluster is remedyFor for the actions that replace the whole cluster.
@@ -28,7 +28,7 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 		return j.newRestore(LosesWritesSinceRollback, source, append(vars, "even_if_healthy=true")...)
 	case j.HasQuorum():
 		h := j.Host(s.On[0].Member.Host)
-		vars = append(vars, "snapshot="+ondisk.DefaultDirs(h.DataDir).Database(), "snapshot_on="+h.Name, "snapshot_from_data_dir=true", "even_if_healthy=true")
+		vars = append(vars, "snapshot="+rawformat.DefaultDirs(h.DataDir).Database(), "snapshot_on="+h.Name, "snapshot_from_data_dir=true", "even_if_healthy=true")
 		return j.newRecovery(LosesWritesSinceRollback, "restore-v3", vars...)
 	}
 	vars = append(vars, j.listChoicesOfData(s)...)

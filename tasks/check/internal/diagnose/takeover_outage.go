@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // RestoreLeft is a cluster that is down in the middle of a restore, or of the way back from a restore.
@@ -57,7 +57,7 @@ func (j *judge) judgeLeftRestore() bool {
 	if len(p.Restored) > 0 {
 		h := j.Host(p.Restored[0])
 		finish := j.newRecovery(FinishesRestore, "restore-v3",
-			"snapshot="+ondisk.DefaultDirs(h.DataDir).Database(), "snapshot_on="+h.Name, "snapshot_from_data_dir=true")
+			"snapshot="+rawformat.DefaultDirs(h.DataDir).Database(), "snapshot_on="+h.Name, "snapshot_from_data_dir=true")
 		if len(left.NewMembers) > 0 {
 			finish.Vars = append(finish.Vars, "hosts="+listHosts(left.NewMembers))
 		}

@@ -12,14 +12,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/backup"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
 // Facts is the whole input of a diagnosis.
 type Facts struct {
-	etcd.Examination
+	examine.Examination
 	Endpoints []string // that were asked
 	// Client is the inventory's cluster. Without an inventory, it has only the credentials and the certificates.
 	Client         engine.Cluster
@@ -81,7 +81,7 @@ func NewDestination(c backup.Contents) Destination {
 // serves at the URLs of a missing member.
 type Stray struct {
 	Host string
-	etcd.Stray
+	examine.Stray
 	Twin     *Instance `json:",omitempty"` // set for a cluster by itself that has the IDs of a member, or that a package has left unused
 	UnitRuns bool      // etcd is started by the unit that the inventory names, or is about to be
 	Why      string    // why the unit could not be read; "" if it was

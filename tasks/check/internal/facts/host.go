@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/compaction"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/lineage"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/datatrial"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/nextstart"
 )
 
 // Host is all that was read on a host of the inventory. What could not be read is zero; see NotRead.
@@ -72,7 +72,7 @@ type Host struct {
 	NewCluster  string               // the setting that calls the cluster new, with its file and line
 	Alone       bool                 // the initial cluster has no other member
 	ForcesNew   string               // the setting that would remove all other members
-	Next        *configure.NextStart // how it differs from the etcd that runs; nil if that is not known
+	Next        *nextstart.NextStart // how it differs from the etcd that runs; nil if that is not known
 	Ineffective []Ineffective        `json:",omitempty"`
 	Changes     []Change             // the values of Next.Settings
 
@@ -94,12 +94,12 @@ type Host struct {
 	Abandoned       string // how the next start would use another directory than the etcd that runs
 	Denied          string // why the next start could not open the data
 	Displaced       bool   // other files are now where etcd has opened its own
-	WALLacksWrites  bool   // see datadir.Observation; read only of the leader, and only if there is a reason
+	WALLacksWrites  bool   // see memberdata.Observation; read only of the leader, and only if there is a reason
 
 	UnusedData []UnusedData `json:",omitempty"` // read only if the cluster has never had a key
 
 	// TLS and the network.
-	Certificates   etcd.CertificateProblems
+	Certificates   trust.CertificateProblems
 	ClientFile     string    // the client certificate that etcdplay uses from this host
 	ClientUntil    time.Time // when that expires
 	Reach          Reach
@@ -162,8 +162,8 @@ const (
 
 // Evidence is what a host shows of why no member serves there. What could not be read is zero.
 type Evidence struct {
-	configure.StartProblems
-	Data *datadir.Observation // nil if it was not read
+	nextstart.StartProblems
+	Data *memberdata.Observation // nil if it was not read
 
 	RestoredBy string   // the run that has made the data from a snapshot
 	Forked     bool     // the cluster lacks the last write in Data; unless a member runs on it, only if it has passed that revision
@@ -328,7 +328,7 @@ func (h *Host) NeedsTrial() bool {
 }
 
 // Outline returns what the database on the host says; nil if that is not known.
-func (h *Host) Outline() *datadir.Outline {
+func (h *Host) Outline() *memberdata.Outline {
 	if d := h.Data; d != nil {
 		return d.Outline
 	}

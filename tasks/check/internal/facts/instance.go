@@ -7,12 +7,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
 )
 
 // Instance is one of several clusters, which may have the same IDs.
 type Instance struct {
-	etcd.Instance
+	etcdclient.Instance
 	Hosts  []string // of the inventory, at which it answers
 	V2Keys int
 }

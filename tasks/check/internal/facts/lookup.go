@@ -10,8 +10,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
@@ -60,8 +61,8 @@ func (f *Facts) ServingOn(host string) *world.Member {
 }
 
 // MemberFacts returns what the member with this ID says of itself; zero if nothing.
-func (f *Facts) MemberFacts(id string) etcd.MemberFacts {
-	return plans.ValueOr(lists.Find(f.Members, func(m etcd.MemberFacts) bool { return m.ID == id }), etcd.MemberFacts{})
+func (f *Facts) MemberFacts(id string) examine.MemberFacts {
+	return plans.ValueOr(lists.Find(f.Members, func(m examine.MemberFacts) bool { return m.ID == id }), examine.MemberFacts{})
 }
 
 // Progress returns the highest revision and the highest applied index of the members that answer.
@@ -118,7 +119,7 @@ func (f *Facts) Manager() etcdunit.Manager {
 type Presented struct {
 	By           string
 	Hosts        []string // its host; empty if the inventory has none for it
-	Certificates []etcd.Certificate
+	Certificates []trust.Certificate
 }
 
 // ListPresented lists the certificates by member, or by endpoint if the members are not known.
@@ -128,13 +129,13 @@ func (f *Facts) ListPresented() (all []Presented) {
 		all = append(all, Presented{f.Label(m.ID), strings.Fields(host), m.Certificates})
 	}
 	for _, c := range f.Certificates {
-		all = append(all, Presented{c.URL, strings.Fields(f.hostAt(c.URL)), []etcd.Certificate{c}})
+		all = append(all, Presented{c.URL, strings.Fields(f.hostAt(c.URL)), []trust.Certificate{c}})
 	}
 	return all
 }
 
 // PresentedOn returns the certificates that the member on a host presents.
-func (f *Facts) PresentedOn(host string) (all []etcd.Certificate) {
+func (f *Facts) PresentedOn(host string) (all []trust.Certificate) {
 	for _, p := range f.ListPresented() {
 		if slices.Contains(p.Hosts, host) {
 			all = append(all, p.Certificates...)

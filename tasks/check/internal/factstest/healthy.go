@@ -7,7 +7,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // Healthy is what is observed of a healthy cluster of n members, named a, b, c, …, with an
@@ -25,13 +26,13 @@ func Healthy(n int, now time.Time) facts.Facts {
 		f.Cluster.Members = append(f.Cluster.Members, world.Member{
 			ID: id, Name: name, Host: name, PeerURLs: []string{peer}, ClientURLs: []string{client}, Health: world.Healthy, Standing: world.Serves, Version: "3.7.5",
 		})
-		shown := etcd.Certificate{URL: client, Names: address, Until: now.AddDate(1, 0, 0), Authority: "CN=ca", AuthorityUntil: now.AddDate(9, 0, 0)}
+		shown := trust.Certificate{URL: client, Names: address, Until: now.AddDate(1, 0, 0), Authority: "CN=ca", AuthorityUntil: now.AddDate(9, 0, 0)}
 		toPeers := shown
 		toPeers.URL, toPeers.Peer = peer, true
-		f.Members = append(f.Members, etcd.MemberFacts{
-			ID: id, URL: client, Size: 600 << 20, InUse: 500 << 20, Quota: 2 << 30, Certificates: []etcd.Certificate{shown, toPeers},
+		f.Members = append(f.Members, examine.MemberFacts{
+			ID: id, URL: client, Size: 600 << 20, InUse: 500 << 20, Quota: 2 << 30, Certificates: []trust.Certificate{shown, toPeers},
 			ClockMin: -900 * time.Millisecond, ClockMax: 200 * time.Millisecond, Running: 100 * time.Hour, LeaderChanges: 2, Keys: 5000, Revisions: 4000,
-			Fsync: etcd.Latency{P99: 4 * time.Millisecond, Count: 1e6}, Commit: etcd.Latency{P99: 9 * time.Millisecond, Count: 1e6},
+			Fsync: examine.Latency{P99: 4 * time.Millisecond, Count: 1e6}, Commit: examine.Latency{P99: 9 * time.Millisecond, Count: 1e6},
 		})
 		f.InventoryHosts = append(f.InventoryHosts, engine.HostSpec{Name: name, Address: address, Connection: engine.Connection{Kind: "ssh", User: "core", Become: "sudo"}})
 		f.Hosts = append(f.Hosts, &facts.Host{Name: name, Unit: "etcd.service", State: "active", AtBoot: true, DataDir: "/var/lib/etcd", Free: 20 << 30, FreeKnown: true})

@@ -4,13 +4,14 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 )
 
 // readClientCertificates notes when etcdplay's client certificate expires. If each host has its own, the last one counts.
 func (g *Reading) readClientCertificates() (err error) {
 	f := &g.Facts
-	f.ClientUntil, err = etcd.ClientCertificateUntil(f.Client.TLS)
+	f.ClientUntil, err = examine.ClientCertificateUntil(f.Client.TLS)
 	if err != nil || g.clientCertificates == nil {
 		return err
 	}
@@ -36,10 +37,10 @@ func (g *Reading) compareCertificates() {
 		isUnused := f.Cluster.Known && f.Cluster.OnHost(h.Name) == nil && h.NoData
 		return !isUnused
 	})
-	all := lists.Map(compared, func(h *hostReader) etcd.HostCertificates {
-		return etcd.HostCertificates{Host: h.spec, Files: h.tlsFiles, Shown: f.PresentedOn(h.Name)}
+	all := lists.Map(compared, func(h *hostReader) trust.HostCertificates {
+		return trust.HostCertificates{Host: h.spec, Files: h.tlsFiles, Shown: f.PresentedOn(h.Name)}
 	})
-	for i, found := range etcd.CompareCertificates(all, f.Client.TLS, f.Now) {
+	for i, found := range trust.CompareCertificates(all, f.Client.TLS, f.Now) {
 		compared[i].Certificates = found
 	}
 }

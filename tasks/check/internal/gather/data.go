@@ -11,18 +11,18 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/lineage"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 )
 
 // readData reads log and database of a host; nil if that is not possible, which is noted under the subject.
-func readData(ctx context.Context, r conn.Reader, h *hostReader, s facts.Subject) *datadir.Observation {
-	db, _ := r.Stat(ctx, ondisk.DefaultDirs(h.DataDir).Database()) // one that is missing has no size
+func readData(ctx context.Context, r conn.Reader, h *hostReader, s facts.Subject) *memberdata.Observation {
+	db, _ := r.Stat(ctx, rawformat.DefaultDirs(h.DataDir).Database()) // one that is missing has no size
 	for try := 1; ; try++ {
-		data, err := datadir.ReadOnHost(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
+		data, err := memberdata.ReadOnHost(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
 		if err != nil {
 			h.noteNotRead(ctx, s, err)
 			return nil
@@ -34,7 +34,7 @@ func readData(ctx context.Context, r conn.Reader, h *hostReader, s facts.Subject
 }
 
 // findDirs returns the directories of the etcd that runs, or else of the next start.
-func (h *hostReader) findDirs() ondisk.Dirs {
+func (h *hostReader) findDirs() rawformat.Dirs {
 	if now := h.seen.Now; now.ShowsAll() && !now.InContainer() {
 		return inspect.FindDirs(now, h.DataDir)
 	}
@@ -44,7 +44,7 @@ func (h *hostReader) findDirs() ondisk.Dirs {
 // lacksWritesInLog reads the data of a leader, unless it has a raft snapshot. Until the first one, a new member
 // gets nothing but the log. A restored cluster has one from its beginning.
 func lacksWritesInLog(ctx context.Context, r conn.Reader, h *hostReader) bool {
-	files, err := r.ReadDir(ctx, ondisk.DefaultDirs(h.DataDir).SnapDir())
+	files, err := r.ReadDir(ctx, rawformat.DefaultDirs(h.DataDir).SnapDir())
 	if !errors.Is(err, fs.ErrNotExist) {
 		h.noteNotRead(ctx, facts.LeaderWAL, err)
 	}
@@ -78,7 +78,7 @@ func (h *hostReader) isForked(ctx context.Context, l engine.Look, c world.Cluste
 	isUsed := h.Data.Locked && c.OnHost(h.Name) != nil // so its revision is not compared as that of a copy
 	var unread error
 	for _, m := range complete {
-		lacks, isBehind, err := etcd.SeekWrite(ctx, l, m.Endpoint, *o.LastPut)
+		lacks, isBehind, err := examine.SeekWrite(ctx, l, m.Endpoint, *o.LastPut)
 		mayHave := !lacks && (!isBehind || !isUsed)
 		if err != nil {
 			unread = err
@@ -94,7 +94,7 @@ func (h *hostReader) isForked(ctx context.Context, l engine.Look, c world.Cluste
 
 // breakTie sets e.Data.Different if the voters that serve have different data and no majority, and the intact database
 // of a voter that cannot start makes a majority. sumKeys is etcd.SumKeys.
-func breakTie(e etcd.Examination, hosts []*facts.Host, sumKeys func(m world.Member, revision int64) (uint32, error)) {
+func breakTie(e examine.Examination, hosts []*facts.Host, sumKeys func(m world.Member, revision int64) (uint32, error)) {
 	for _, h := range hosts {
 		member := e.Cluster.OnHost(h.Name)
 		isTied := e.Data != nil && !e.Data.Equal && e.Data.Different == nil

@@ -16,8 +16,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
-	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/nextstart"
 )
 
 const (
@@ -96,7 +96,7 @@ func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader)
 	defer all.Wait()
 	h.Frozen = h.seen.IsFrozen()
 	all.Go(func() {
-		h.runProbes(ctx, r, func(r conn.Reader) { h.StartProblems, _ = configure.FindStartProblems(ctx, r, h.seen.BootSettings()) })
+		h.runProbes(ctx, r, func(r conn.Reader) { h.StartProblems, _ = nextstart.FindStartProblems(ctx, r, h.seen.BootSettings()) })
 	})
 	all.Go(func() {
 		h.Listening, h.Unreached = dialMembers(ctx, r, h.seen.Unit.Name, g.options.Hosts, 3*dialTimeout)

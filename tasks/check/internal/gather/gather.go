@@ -16,8 +16,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/clientcert"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/clientcert"
 )
 
 // Options says what else to observe.
@@ -169,7 +169,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	hideSetupValues(f.Hosts)
 	tryData(ctx, l, g.hosts, o.TrialTime)
 	breakTie(f.Examination, f.Hosts, func(m world.Member, revision int64) (uint32, error) {
-		return etcd.SumKeys(ctx, l, m.Endpoint, revision)
+		return examine.SumKeys(ctx, l, m.Endpoint, revision)
 	})
 	g.compareKeys(ctx)
 	all.Wait()
@@ -191,9 +191,9 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	return nil
 }
 
-func (o Options) examine(ctx context.Context, l engine.Look, endpoints []string) (etcd.Examination, error) {
+func (o Options) examine(ctx context.Context, l engine.Look, endpoints []string) (examine.Examination, error) {
 	if o.Hash && o.IsUrgent {
-		return etcd.ExamineUrgently(ctx, l, endpoints)
+		return examine.ExamineUrgently(ctx, l, endpoints)
 	}
-	return etcd.Examine(ctx, l, endpoints, o.Hash)
+	return examine.Examine(ctx, l, endpoints, o.Hash)
 }

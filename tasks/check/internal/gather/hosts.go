@@ -14,15 +14,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
-	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/nextstart"
 )
 
 // hostReader fills one facts.Host. Its other fields serve further reads, may hold secrets, and never leave this package.
@@ -32,7 +31,7 @@ type hostReader struct {
 	peers    []engine.HostSpec // all members' hosts
 	seen     *inspect.Host     // empty if the host was not read
 	reader   conn.Reader       // nil if the host was not read
-	tlsFiles *etcd.CertificateFiles
+	tlsFiles *trust.CertificateFiles
 	noting   sync.Mutex // guards NotRead, since readings run side by side
 
 	repetition int // see Options
@@ -245,7 +244,7 @@ func (h *hostReader) readUnit(ctx context.Context, r conn.Reader, seen *inspect.
 		h.Masked = u.UnitFileState
 	}
 	h.AtBoot = seen.StartsAtBoot()
-	h.HeldBy, err = systemd.MaskedBy(ctx, r, u)
+	h.HeldBy, err = inspect.MaskedBy(ctx, r, u)
 	return err
 }
 
@@ -255,7 +254,7 @@ func (h *hostReader) readStart(ctx context.Context, r conn.Reader) {
 	start, u := h.seen.BootSettings(), h.seen.Unit
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() { h.tlsFiles = etcd.ReadCertificateFiles(ctx, r, start) })
+	reading.Go(func() { h.tlsFiles = trust.ReadCertificateFiles(ctx, r, start) })
 	p := h.newProbe(r)
 	h.WALDir = p.LogDir()
 	reading.Go(func() { h.Unmounted = p.FindMissingMount(ctx) })
@@ -265,7 +264,7 @@ func (h *hostReader) readStart(ctx context.Context, r conn.Reader) {
 	// r remembers these answers, and whoever needs them gets their errors.
 	reading.Go(func() { _, _ = start.FindObstacles(ctx, r) })
 	reading.Go(func() { _, _, _ = start.Version(ctx, r, nil) })
-	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other observations still count
+	if next, err := nextstart.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other observations still count
 		h.Next = &next
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // slowHost has a disk for etcd that is not mounted. The scripts that contain word take long, and end with err.
@@ -155,8 +155,8 @@ func TestBreakTie(t *testing.T) {
 	for sum, want := range map[uint32][]string{1: {"2"}, 2: {"1"}, 9: nil} {
 		f := healthy(3)
 		f.Cluster.Members[2].Health = world.Unhealthy
-		f.Hosts[2].Data = &datadir.Observation{Problem: "cannot read the WAL", KeysSum: sum}
-		f.Data = &etcd.Comparison{}
+		f.Hosts[2].Data = &memberdata.Observation{Problem: "cannot read the WAL", KeysSum: sum}
+		f.Data = &examine.Comparison{}
 		breakTie(f.Examination, f.Hosts, func(m world.Member, _ int64) (uint32, error) { return uint32(m.ID[0] - '0'), nil })
 		if !slices.Equal(f.Data.Different, want) {
 			t.Errorf("sum %d: got %v, want %v", sum, f.Data.Different, want)

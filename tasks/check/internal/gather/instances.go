@@ -8,7 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
 )
 
@@ -39,7 +39,7 @@ func (g *Reading) readInstances(ctx context.Context, l engine.Look) {
 }
 
 func listInstances(ctx context.Context, l engine.Look, endpoints []string, hosts []engine.HostSpec) []facts.Instance {
-	return lists.MapParallel(etcd.ListInstances(ctx, l, endpoints), func(found etcd.Instance) facts.Instance {
+	return lists.MapParallel(etcdclient.ListInstances(ctx, l, endpoints), func(found etcdclient.Instance) facts.Instance {
 		own := facts.SpecNames(lists.Filter(hosts, func(h engine.HostSpec) bool { return facts.IsAnyOn(h, found.Endpoints) }))
 		asked := world.Member{Health: world.Healthy, Endpoint: found.Endpoints[0], Host: cmp.Or(own...)}
 		return facts.Instance{Instance: found, Hosts: own, V2Keys: v2data.CountLive(ctx, l, world.Cluster{Members: []world.Member{asked}})}

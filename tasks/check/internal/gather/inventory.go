@@ -8,9 +8,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/configure"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/nextstart"
 )
 
 // ReadUnapplied reads only which of the inventory's settings these hosts lack.
@@ -30,7 +30,7 @@ func listUnapplied(spec engine.HostSpec, start etcdunit.Start) []facts.Unapplied
 	if len(start.Argv) == 0 {
 		return nil
 	}
-	return lists.Map(configure.ListUnapplied(spec.Settings, start), func(flag string) facts.Unapplied {
+	return lists.Map(nextstart.ListUnapplied(spec.Settings, start), func(flag string) facts.Unapplied {
 		return facts.Unapplied{Flag: flag, Wanted: maskValue(flag, spec.Settings[flag]), Actual: maskValue(flag, start.Value(flag))}
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/keydiff"
 )
 
@@ -19,7 +19,7 @@ func (g *Reading) completeHashes(ctx context.Context) {
 	f := &g.Facts
 	canCompare := f.Cluster.Known && f.Cluster.Budget().Healthy > 1
 	if canCompare && f.Data == nil && g.options.PlansFollow {
-		f.Data = etcd.CompareData(ctx, g.membersLook, f.Cluster)
+		f.Data = examine.CompareData(ctx, g.membersLook, f.Cluster)
 	}
 	serves := func(id string) bool { return f.Cluster.Member(id).Health == world.Healthy }
 	isCompared := f.Data != nil && !slices.ContainsFunc(f.Data.Missing, serves)
@@ -52,7 +52,7 @@ func (g *Reading) compareMembers(ctx context.Context, suspect, kept world.Member
 	}
 	l := g.membersLook
 	l.Cluster.Endpoints = []string{kept.Endpoint}
-	s, err := etcd.OpenSession(ctx, l)
+	s, err := examine.OpenSession(ctx, l)
 	if err != nil {
 		return keydiff.Difference{Unread: prose.OneLine(err.Error()), TimedOut: ctx.Err() != nil}
 	}
@@ -61,7 +61,7 @@ func (g *Reading) compareMembers(ctx context.Context, suspect, kept world.Member
 
 // chooseSuspects returns the serving voters that have lost writes or are outvoted, and the voter whose data they would
 // get. Without a majority, all voters are compared with one of them.
-func chooseSuspects(e etcd.Examination) (suspects []world.Member, kept world.Member) {
+func chooseSuspects(e examine.Examination) (suspects []world.Member, kept world.Member) {
 	isSuspect := func(m world.Member) bool {
 		isOutvoted := e.Data != nil && slices.Contains(e.Data.Different, m.ID)
 		return m.Health == world.Healthy && !m.Learner && (m.Lacks > 0 || isOutvoted)

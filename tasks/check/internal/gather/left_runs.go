@@ -12,9 +12,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
-	"github.com/etcdplay/etcdplay/tasks/program"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/installed"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/keptsettings"
 )
 
 // forceDropIn is the file that force-new-cluster-v2 writes, and that start-member can remove.
@@ -150,11 +150,11 @@ func (g *Reading) readLeftovers(ctx context.Context, lacksMembers bool) {
 }
 
 func (h *hostReader) readKeptFiles(ctx context.Context, l engine.Look) error {
-	ofFiles, settings, err := configure.FindUnfinished(ctx, l)
+	ofFiles, settings, err := keptsettings.FindUnfinished(ctx, l)
 	if err != nil {
 		return err
 	}
-	ofBinary, err := program.FindUnfinished(ctx, l)
+	ofBinary, err := installed.FindUnfinished(ctx, l)
 	switch {
 	case err != nil:
 		return err

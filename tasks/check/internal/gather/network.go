@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/route"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/proc"
@@ -87,10 +87,10 @@ func (n *network) try(ctx context.Context, i int) (found facts.Reach) {
 		defer cancel()
 		return from.Dial(route.WithoutRelay(ctx), address)
 	}
-	accepts := lists.MapParallel(urls, func(u string) bool { return etcd.Accepts(ctx, l, u) })
+	accepts := lists.MapParallel(urls, func(u string) bool { return examine.Accepts(ctx, l, u) })
 	mayDial := sync.OnceValue(func() bool { // at its own URLs
 		own := n.specs[next].Member
-		return slices.ContainsFunc(slices.Concat(own.PeerURLs, own.ClientURLs), func(u string) bool { return etcd.Accepts(ctx, l, u) })
+		return slices.ContainsFunc(slices.Concat(own.PeerURLs, own.ClientURLs), func(u string) bool { return examine.Accepts(ctx, l, u) })
 	})
 	for k, u := range urls {
 		if accepts[k] {

@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd2"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/etcd2"
 )
 
 // RecentRuns is the runs of this machine that are at work or were interrupted, of all clusters.

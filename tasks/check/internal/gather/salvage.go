@@ -8,8 +8,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
-	"github.com/etcdplay/etcdplay/tasks/salvage"
 )
 
 // TrySalvages salvages the data of these hosts, in their order, and adds the complete results to the sources. Only

@@ -8,7 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 // findSecondClusters returns the other clusters that serve at the URLs of the inventory's members, on hosts where the
@@ -19,7 +19,7 @@ func findSecondClusters(ctx context.Context, l engine.Look, c world.Cluster, hos
 	}
 	vacant := lists.Filter(hosts, func(h engine.HostSpec) bool { return c.OnHost(h.Name) == nil })
 	found := lists.MapParallel(vacant, func(h engine.HostSpec) facts.Stray {
-		return facts.Stray{Host: h.Name, Stray: etcd.ExamineStray(ctx, l, h.Member)}
+		return facts.Stray{Host: h.Name, Stray: examine.ExamineStray(ctx, l, h.Member)}
 	})
 	return lists.Filter(found, func(s facts.Stray) bool { return s.Serves && world.IsOtherCluster(s.ClusterID, c.ID) })
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 // spareGrace is how much longer than the members a spare may take to accept a connection. One that is off
@@ -24,7 +24,7 @@ func seekStrays(ctx context.Context, l engine.Look, spares []engine.HostSpec) fu
 	listens := make([]bool, len(spares))
 	var all sync.WaitGroup
 	for i, spec := range spares {
-		all.Go(func() { listens[i] = etcd.IsListening(dialing, l, spec.Member) })
+		all.Go(func() { listens[i] = examine.IsListening(dialing, l, spec.Member) })
 	}
 	return func(c world.Cluster) []facts.Stray {
 		defer stop()
@@ -35,7 +35,7 @@ func seekStrays(ctx context.Context, l engine.Look, spares []engine.HostSpec) fu
 			if listens[i] && c.OnHost(spec.Name) == nil {
 				s := &found[i]
 				s.Host = spec.Name
-				all.Go(func() { s.Stray = etcd.ExamineStray(ctx, l, spec.Member) })
+				all.Go(func() { s.Stray = examine.ExamineStray(ctx, l, spec.Member) })
 				all.Go(func() { readStrayUnit(ctx, l, s) })
 			}
 		}
@@ -85,7 +85,7 @@ func (g *Reading) followMove(ctx context.Context) {
 		return
 	}
 	l.Cluster.ID = f.Move.ClusterID
-	there, err := etcd.Examine(ctx, l, endpoints, o.Hash)
+	there, err := examine.Examine(ctx, l, endpoints, o.Hash)
 	if err == nil && there.Cluster.Known {
 		f.Examination = there
 	}

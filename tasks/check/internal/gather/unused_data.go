@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // isClusterEmpty reports whether the cluster serves, and has never had a key.
@@ -25,10 +25,10 @@ func (g *Reading) findUnusedData(ctx context.Context, r conn.Reader, h *hostRead
 	h.runProbes(ctx, r, func(r conn.Reader) { wals = h.findOtherWALs(ctx, h.newProbe(r)) })
 	for _, dir := range h.listUnclaimedDirs(wals) {
 		unused := facts.UnusedData{Dir: dir}
-		var data datadir.Observation
+		var data memberdata.Observation
 		if !g.options.SkipData {
 			var err error
-			data, err = datadir.ReadOnHost(ctx, r, unused.Dir, "", true) // data that cannot be read may have keys
+			data, err = memberdata.ReadOnHost(ctx, r, unused.Dir, "", true) // data that cannot be read may have keys
 			h.noteNotRead(ctx, facts.OtherWALs, err)
 		}
 		if data.Outline != nil {
@@ -54,7 +54,7 @@ func (h *hostReader) listUnclaimedDirs(wals []string) (dirs []string) {
 
 // mayBeMeant reports whether data may have the keys of the member with these peer URLs. Data whose member has another
 // port of the same host belongs to a second cluster.
-func mayBeMeant(data datadir.Observation, peerURLs []string) bool {
+func mayBeMeant(data memberdata.Observation, peerURLs []string) bool {
 	switch {
 	case data.Locked:
 		return false
@@ -63,7 +63,7 @@ func mayBeMeant(data datadir.Observation, peerURLs []string) bool {
 	case data.Outline.Revision <= 1:
 		return false
 	}
-	stored := lists.FlatMap(data.Outline.Members, func(m datadir.OutlineMember) []string { return m.PeerURLs })
+	stored := lists.FlatMap(data.Outline.Members, func(m memberdata.OutlineMember) []string { return m.PeerURLs })
 	ownNames := lists.Map(peerURLs, locality.HostOf)
 	namesHost := slices.ContainsFunc(stored, func(url string) bool { return slices.Contains(ownNames, locality.HostOf(url)) })
 	return !namesHost || world.SharesAddress(stored, peerURLs)

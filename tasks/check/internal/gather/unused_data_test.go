@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 )
 
@@ -20,19 +20,19 @@ func TestDataOfStoppedNeighbourIsNotUnused(t *testing.T) {
 
 func TestMayBeMeant(t *testing.T) {
 	const own = "http://10.0.0.1:2380"
-	stored := func(revision int64, peerURL string) datadir.Observation {
-		return datadir.Observation{Outline: &datadir.Outline{Revision: revision, Members: []datadir.OutlineMember{{PeerURLs: []string{peerURL}}}}}
+	stored := func(revision int64, peerURL string) memberdata.Observation {
+		return memberdata.Observation{Outline: &memberdata.Outline{Revision: revision, Members: []memberdata.OutlineMember{{PeerURLs: []string{peerURL}}}}}
 	}
 	for name, c := range map[string]struct {
-		data datadir.Observation
+		data memberdata.Observation
 		want bool
 	}{
 		"restored":               {stored(21, own), true},
 		"restored with defaults": {stored(21, "http://localhost:2380"), true},
-		"not read":               {datadir.Observation{}, true},
+		"not read":               {memberdata.Observation{}, true},
 		"left by a package":      {stored(1, "http://localhost:2380"), false},
 		"of a second cluster":    {stored(21, "http://10.0.0.1:2382"), false},
-		"in use":                 {datadir.Observation{Locked: true}, false},
+		"in use":                 {memberdata.Observation{Locked: true}, false},
 	} {
 		if got := mayBeMeant(c.data, []string{own}); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)

@@ -7,13 +7,13 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
 )
 
 // ReadV2Keys reads only how many v2 keys the cluster at these endpoints is seen to have.
 func ReadV2Keys(ctx context.Context, l engine.Look, endpoints []string) int {
-	return v2data.CountLive(ctx, l, etcd.Survey(ctx, l, endpoints))
+	return v2data.CountLive(ctx, l, etcdclient.Survey(ctx, l, endpoints))
 }
 
 func (g *Reading) countV2Keys(ctx context.Context, c world.Cluster) int {

@@ -12,7 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/pace"
 )
 
@@ -39,7 +39,7 @@ const (
 // Watch sets Facts.Pace if Options.SampleTime asks for it, a member runs and does not serve, or anything hints at
 // slowness. mayWrite allows test requests, which add entries to the raft log.
 func (g *Reading) Watch(ctx context.Context, mayWrite bool) {
-	meter, err := etcd.NewMeter(g.look, g.Facts.Endpoints)
+	meter, err := examine.NewMeter(g.look, g.Facts.Endpoints)
 	if err != nil {
 		return // Begin has returned the same error
 	}
@@ -76,7 +76,7 @@ func (g *Reading) isSilentOn(h *hostReader) bool {
 
 // wasSlow reports whether the first reading has a sign of slowness, which may be old.
 func (g *Reading) wasSlow() bool {
-	hadSlowDisk := func(m etcd.MemberFacts) bool { return max(m.Fsync.P99, m.Commit.P99) > 10*suspectFsync }
+	hadSlowDisk := func(m examine.MemberFacts) bool { return max(m.Fsync.P99, m.Commit.P99) > 10*suspectFsync }
 	isBehind := func(m world.Member) bool { return m.Lag > world.MaxLag }
 	return slices.ContainsFunc(g.Facts.Members, hadSlowDisk) || slices.ContainsFunc(g.Facts.Cluster.Members, isBehind)
 }
@@ -93,7 +93,7 @@ func (g *Reading) showElapsed(ctx context.Context, window time.Duration) {
 
 // memberWatch measures the members through their client URLs.
 type memberWatch struct {
-	meter    etcd.Meter
+	meter    examine.Meter
 	cluster  world.Cluster
 	metered  []world.Member // whose metrics can be read
 	mayWrite bool

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/proc"
 )
 
@@ -31,7 +31,7 @@ type DataFiles struct {
 func (h Host) ReadDataFiles(ctx context.Context, pid int) (files DataFiles) {
 	var reading sync.WaitGroup
 	reading.Go(func() { files.work, _ = proc.ReadWork(ctx, h.Reader, pid) }) // without an answer, no file grows
-	for _, line := range h.query(ctx, holdersScript, strconv.Itoa(pid), ondisk.DefaultDirs(h.DataDir).Database()) {
+	for _, line := range h.query(ctx, holdersScript, strconv.Itoa(pid), rawformat.DefaultDirs(h.DataDir).Database()) {
 		w := words(strings.SplitN(line, " ", 2))
 		files.holder = facts.Program{PID: int(w.number(0)), Name: w.text(1)}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // nearest begins a script. It sets $d to the folder $1, or to the nearest one above that exists.
@@ -105,7 +105,7 @@ func (h Host) ReadMoveMarker(ctx context.Context) (isMoved bool, to string) {
 	if len(lines) == 0 {
 		return false, ""
 	}
-	return true, ondisk.ParseMoveMarker(strings.Join(lines[1:], "\n"))
+	return true, rawformat.ParseMoveMarker(strings.Join(lines[1:], "\n"))
 }
 
 // straysScript prints what etcd takes for a part of the log in the folder $1, and has not written: what is no file,

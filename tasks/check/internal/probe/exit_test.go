@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 func TestIsUnchangedSince(t *testing.T) {

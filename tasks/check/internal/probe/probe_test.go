@@ -15,8 +15,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 // folder is a host whose files are below root, as in a sandbox.
@@ -94,7 +94,7 @@ func TestReadMoveMarker(t *testing.T) {
 		{},
 		{files: []string{marker + "/snap/db", ""}},
 		{files: []string{marker, ""}, isMoved: true},
-		{[]string{marker, ondisk.MoveMarker("/ssd/etcd", "RUN")}, true, "/ssd/etcd"},
+		{[]string{marker, rawformat.MoveMarker("/ssd/etcd", "RUN")}, true, "/ssd/etcd"},
 		{[]string{marker, "The data of this etcd member is in /old disk/a.etcd. Set data-dir to that directory.\n"}, true, "/old disk/a.etcd"},
 	} {
 		if isMoved, to := newHost(t, c.files...).ReadMoveMarker(t.Context()); isMoved != c.isMoved || to != c.to {

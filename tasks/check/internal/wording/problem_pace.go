@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/pace"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // paceProblem returns nil for a problem that was not measured in the window.
@@ -89,7 +89,7 @@ func (w Writer) describeSlowDisk(about string, p diagnose.DiskSlow) *Text {
 func (w Writer) adviseMove(host string) string {
 	h := w.Host(host)
 	isPlainUnit := h.WasRead() && h.Supervisor().IsUnit && !h.Start.InContainer
-	hasOwnWALDir := ondisk.Dirs{Data: h.DataDir, WAL: h.WALDir}.HasSeparateWAL()
+	hasOwnWALDir := rawformat.Dirs{Data: h.DataDir, WAL: h.WALDir}.HasSeparateWAL()
 	return when(isPlainUnit && !hasOwnWALDir, " To move its data to another disk: "+advice.Run("move-data", "members="+host, "to=DIR")+".")
 }
 

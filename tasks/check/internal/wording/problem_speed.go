@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 const cureSlowDisk = "Check what else uses the disk, and whether it is shared or network storage. " +
@@ -37,7 +37,7 @@ func (w Writer) speedProblem(f *diagnose.Finding) *Text {
 }
 
 // since says over which time the figures were counted.
-func since(f etcd.MemberFacts) string {
+func since(f examine.MemberFacts) string {
 	if f.Running <= 0 {
 		return "since etcd started"
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 )
 
 // compareClusters gives the members and the keys of each cluster, after a space. It is "" unless the finding is about
@@ -37,7 +37,7 @@ func (w Writer) compareClusters(f *diagnose.Finding) string {
 	}
 	for _, h := range w.Hosts {
 		if o := h.Outline(); o != nil && h.Data.Cluster != "" && !slices.Contains(ids, h.Data.Cluster) {
-			add(h.Data.Cluster, lists.Map(o.Members, func(m datadir.OutlineMember) string { return world.Member{ID: m.ID, Name: m.Name}.Label() }), describeStoredUse(h))
+			add(h.Data.Cluster, lists.Map(o.Members, func(m memberdata.OutlineMember) string { return world.Member{ID: m.ID, Name: m.Name}.Label() }), describeStoredUse(h))
 		}
 	}
 	return when(len(texts) > 1, " "+strings.Join(texts, " "))

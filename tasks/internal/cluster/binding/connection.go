@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/memberlist"
 )
 
 // A request of the v3 API does not name its cluster, but almost every answer does. So an answer is the proof for the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 // KubernetesKey is the key through which the API servers of Kubernetes agree on their next compaction.

@@ -3,7 +3,7 @@ package compaction
 import (
 	"testing"
 
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/proc"
 )
 

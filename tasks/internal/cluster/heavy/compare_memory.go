@@ -8,7 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
@@ -19,7 +19,7 @@ import (
 type equalMembers struct {
 	method  Method
 	started map[string]float64        // Load.Started, by member ID
-	digests map[string]*etcddb.Digest // likewise; nil after a comparison by HashKV
+	digests map[string]*dbrows.Digest // likewise; nil after a comparison by HashKV
 }
 
 // keptForCommand returns what all steps of the command share.
@@ -59,9 +59,9 @@ func (k *comparer) recallEqual() (h *Comparison, isKnown bool) {
 
 // recallDigests returns the digests with which new members can be compared. There are none after a restart, which may
 // have lost later writes.
-func (k *comparer) recallDigests() map[string]*etcddb.Digest {
+func (k *comparer) recallDigests() map[string]*dbrows.Digest {
 	equal, _ := memo.Get[equalMembers](k.keptForCommand(), k.cluster.ID)
-	known := map[string]*etcddb.Digest{}
+	known := map[string]*dbrows.Digest{}
 	for _, m := range k.readable {
 		started, wasCompared := equal.started[m.ID]
 		if !wasCompared {
@@ -94,11 +94,11 @@ func (k *comparer) share(h *Comparison, err error) (*Comparison, error) {
 
 // recallDigest returns the digest of a member from the last comparison by snapshots; nil if there is none, or if the
 // member has lost writes, perhaps since then.
-func (c Cluster) recallDigest(m world.Member) *etcddb.Digest {
+func (c Cluster) recallDigest(m world.Member) *dbrows.Digest {
 	if m.Lacks > 0 {
 		return nil
 	}
-	d, _ := memo.Get[*etcddb.Digest](c.Look.Kept, m.ID)
+	d, _ := memo.Get[*dbrows.Digest](c.Look.Kept, m.ID)
 	return d
 }
 

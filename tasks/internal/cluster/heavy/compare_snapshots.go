@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // This file compares members without HashKV: each host sums up the snapshot of its member, all at the same time. That
@@ -40,7 +40,7 @@ const sayInterval = 2 * time.Second
 type snapshotComparison struct {
 	*comparer
 	result *Comparison
-	sound  map[string]*etcddb.Digest // by member ID; they are intact, and have the revision
+	sound  map[string]*dbrows.Digest // by member ID; they are intact, and have the revision
 
 	downloads   turn // the next fields belong to the download whose turn it is
 	begun, said time.Time
@@ -59,7 +59,7 @@ func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
 
 // compareNewMembers spares the members that an earlier comparison has found equal. If clients have written since, it reads
 // one of them again as a witness, because their digests say nothing about the later rows of a new member.
-func (k *comparer) compareNewMembers(ctx context.Context, known map[string]*etcddb.Digest) (*Comparison, error) {
+func (k *comparer) compareNewMembers(ctx context.Context, known map[string]*dbrows.Digest) (*Comparison, error) {
 	witness := lists.Find(k.readable, func(m world.Member) bool { return known[m.ID] != nil })
 	if witness == nil || known[witness.ID].Revision >= k.newComparison().Revision {
 		return k.compareSnapshotsOnce(ctx, known)
@@ -80,9 +80,9 @@ func (k *comparer) compareNewMembers(ctx context.Context, known map[string]*etcd
 }
 
 // compareSnapshotsOnce takes the digests that are known, which have one revision.
-func (k *comparer) compareSnapshotsOnce(ctx context.Context, known map[string]*etcddb.Digest) (*Comparison, error) {
-	c := &snapshotComparison{comparer: k, result: k.newComparison(), sound: map[string]*etcddb.Digest{}, downloads: newTurn()}
-	c.result.Method, c.result.Digests = OfSnapshots, map[string]*etcddb.Digest{}
+func (k *comparer) compareSnapshotsOnce(ctx context.Context, known map[string]*dbrows.Digest) (*Comparison, error) {
+	c := &snapshotComparison{comparer: k, result: k.newComparison(), sound: map[string]*dbrows.Digest{}, downloads: newTurn()}
+	c.result.Method, c.result.Digests = OfSnapshots, map[string]*dbrows.Digest{}
 	for id, d := range known {
 		c.sound[id], c.result.Digests[id], c.result.Revision = d, d, d.Revision
 	}
@@ -102,7 +102,7 @@ func (k *comparer) compareSnapshotsOnce(ctx context.Context, known map[string]*e
 // judgeDamage makes outliers of the damaged members. Without an intact database beside them, nothing was compared.
 func (c *snapshotComparison) judgeDamage() error {
 	for _, m := range c.readable {
-		var damage *etcddb.Damage
+		var damage *dbrows.Damage
 		if d := c.result.Digests[m.ID]; d != nil {
 			damage = d.Damage
 		}
@@ -117,11 +117,11 @@ func (c *snapshotComparison) judgeDamage() error {
 	return nil
 }
 
-func describeDamage(d *etcddb.Damage) string { return cmp.Or(d.Reason, "it "+string(d.Verdict)) }
+func describeDamage(d *dbrows.Damage) string { return cmp.Or(d.Reason, "it "+string(d.Verdict)) }
 
 // reading is the result of one member.
 type reading struct {
-	*etcddb.Digest
+	*dbrows.Digest
 	err error
 }
 

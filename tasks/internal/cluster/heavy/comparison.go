@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // Comparison has a hash of the data of each voter.
@@ -16,7 +16,7 @@ type Comparison struct {
 	By       map[string]Sum // by member ID
 	Missing  []string       // IDs of the voters that have no hash, sorted
 	// Digests has what these snapshots have shown, by member ID.
-	Digests map[string]*etcddb.Digest
+	Digests map[string]*dbrows.Digest
 }
 
 // Method is where the hashes of a comparison come from.

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // This file sums up the snapshot of one member as it arrives: on the member's host, or else on this machine.
@@ -28,7 +28,7 @@ type Hosts interface {
 	// Check returns why a member's host cannot compute a digest, as far as that shows at once.
 	Check(context.Context, world.Member) error
 	// ReadDigest calls the function of that name on the member's host.
-	ReadDigest(context.Context, world.Member, DigestRequest) (*etcddb.Digest, error)
+	ReadDigest(context.Context, world.Member, DigestRequest) (*dbrows.Digest, error)
 }
 
 // Saved is a snapshot on this machine that the command has just taken. A comparison reads it instead of its member.
@@ -37,7 +37,7 @@ type Saved struct {
 	Revision       int64
 }
 
-func (s *Saved) readDigest(ctx context.Context) (*etcddb.Digest, error) {
+func (s *Saved) readDigest(ctx context.Context) (*dbrows.Digest, error) {
 	snapshot, err := os.Open(s.Path)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ type DigestRequest struct {
 }
 
 // ReadDigest sums up a snapshot of the member that cc leads to.
-func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, report Progress) (*etcddb.Digest, error) {
+func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, report Progress) (*dbrows.Digest, error) {
 	return digestStream(ctx, q.Revision, func(consume func(io.Reader) error) error {
 		return WithinQuota(ctx, cc, q.Quota, report, func(ctx context.Context, p Permit, report Progress) error {
 			return p.Read(ctx, cc, report, consume)
@@ -62,15 +62,15 @@ func ReadDigest(ctx context.Context, cc *grpc.ClientConn, q DigestRequest, repor
 }
 
 // digestStream sums up the last snapshot that read hands over. It keeps only keys and checksums, in a file without a name.
-func digestStream(ctx context.Context, revision int64, read func(consume func(io.Reader) error) error) (*etcddb.Digest, error) {
+func digestStream(ctx context.Context, revision int64, read func(consume func(io.Reader) error) error) (*dbrows.Digest, error) {
 	scratch, err := openScratch()
 	if err != nil {
 		return nil, err
 	}
 	defer scratch.close()
-	var condensed *etcddb.Condensed
+	var condensed *dbrows.Condensed
 	err = read(func(snapshot io.Reader) (err error) {
-		condensed, err = etcddb.Condense(snapshot, scratch)
+		condensed, err = dbrows.Condense(snapshot, scratch)
 		return err
 	})
 	if errors.As(err, new(*fs.PathError)) {
@@ -82,8 +82,8 @@ func digestStream(ctx context.Context, revision int64, read func(consume func(io
 	return condensed.Digest(ctx, revision)
 }
 
-// Examine checks a member's database, as etcddb.Database.Check does.
-func (c Cluster) Examine(ctx context.Context, m world.Member) (*etcddb.Digest, error) {
+// Examine checks a member's database, as dbrows.Database.Check does.
+func (c Cluster) Examine(ctx context.Context, m world.Member) (*dbrows.Digest, error) {
 	return c.readDigest(ctx, m, 0, c.downloadAlone(m))
 }
 
@@ -105,7 +105,7 @@ func (c Cluster) reportReading(m world.Member) Progress {
 }
 
 // readDigest downloads the snapshot if the host has failed, unless that would only be slower.
-func (c Cluster) readDigest(ctx context.Context, m world.Member, revision int64, here download) (d *etcddb.Digest, err error) {
+func (c Cluster) readDigest(ctx context.Context, m world.Member, revision int64, here download) (d *dbrows.Digest, err error) {
 	q := DigestRequest{Revision: revision, Quota: m.Quota}
 	if q.Quota == 0 && m.InUse > Tiny { // a tiny snapshot takes only a moment
 		q.Quota = c.ReadLoad(ctx, m).Quota

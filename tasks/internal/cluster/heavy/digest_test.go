@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
 )
 
@@ -106,7 +106,7 @@ func (tw *twins) tidyUp() {
 
 // compare reports whether all keys are equal at the revision, and checks that the digests say the same.
 func (tw *twins) compare(revision int64) (isEqual bool) {
-	var digests [2]*etcddb.Digest
+	var digests [2]*dbrows.Digest
 	var keys [2]map[string]string
 	for side, c := range tw.clients {
 		ctx := snaptest.Within(tw.t, time.Minute)
@@ -119,10 +119,10 @@ func (tw *twins) compare(revision int64) (isEqual bool) {
 		digests[side], err = heavy.ReadDigest(ctx, c.ActiveConnection(), heavy.DigestRequest{Revision: revision, Quota: -1}, func(int64, int64) {})
 		tw.must(err)
 	}
-	ranges := etcddb.ListDifferences(digests[0], digests[1])
+	ranges := dbrows.ListDifferences(digests[0], digests[1])
 	isEqual = true
 	for key := range keys[0] { // both have the same names
-		hasKey := func(r etcddb.KeyRange) bool { return string(r.From) <= key && (r.End == nil || key < string(r.End)) }
+		hasKey := func(r dbrows.KeyRange) bool { return string(r.From) <= key && (r.End == nil || key < string(r.End)) }
 		if keys[0][key] != keys[1][key] {
 			isEqual = false
 			if !slices.ContainsFunc(ranges, hasKey) {

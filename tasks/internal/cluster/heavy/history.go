@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
@@ -70,7 +70,7 @@ func (c Cluster) ReadChanges(ctx context.Context, m world.Member, first, last in
 
 func (c Cluster) readStoredChanges(ctx context.Context, m world.Member, first, last int64, yield func(*mvccpb.Event) bool) error {
 	errEnough := errors.New("the reader has stopped")
-	report, err := c.ReadDatabase(ctx, m, func(r etcddb.Row) error {
+	report, err := c.ReadDatabase(ctx, m, func(r dbrows.Row) error {
 		if r.Revision < first || r.Revision > last || len(r.Key) == 0 {
 			return nil
 		}

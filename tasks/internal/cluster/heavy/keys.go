@@ -17,7 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // EveryKey is the first key. As the end of a range, it means that the range has no end.
@@ -39,11 +39,11 @@ func ReadKeys(ctx context.Context, ask Ranger, first, end []byte, revision int64
 
 // ReadAllKeys yields all keys that a member had at a revision, sorted by name. Call CheckRows first.
 func (c Cluster) ReadAllKeys(ctx context.Context, m world.Member, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
-	return c.ReadRanges(ctx, m, revision, []etcddb.KeyRange{{}})
+	return c.ReadRanges(ctx, m, revision, []dbrows.KeyRange{{}})
 }
 
 // ReadRanges is ReadAllKeys for some ranges, which are sorted.
-func (c Cluster) ReadRanges(ctx context.Context, m world.Member, revision int64, ranges []etcddb.KeyRange) iter.Seq2[*mvccpb.KeyValue, error] {
+func (c Cluster) ReadRanges(ctx context.Context, m world.Member, revision int64, ranges []dbrows.KeyRange) iter.Seq2[*mvccpb.KeyValue, error] {
 	askMember := c.askMember(m)
 	ask := func(ctx context.Context, q *pb.RangeRequest, options ...grpc.CallOption) (*pb.RangeResponse, error) {
 		if m.InUse >= progress.Large {
@@ -75,7 +75,7 @@ func (c Cluster) CheckRows(ctx context.Context, m world.Member) error {
 	return judgeRows(m, d)
 }
 
-func judgeRows(m world.Member, d *etcddb.Digest) error {
+func judgeRows(m world.Member, d *dbrows.Digest) error {
 	switch {
 	case d.Damage != nil:
 		return fmt.Errorf("the database of %s is damaged (%s), and reading its keys could crash the member", m.Label(), describeDamage(d.Damage))
@@ -87,9 +87,9 @@ func judgeRows(m world.Member, d *etcddb.Digest) error {
 
 // DigestPair returns the digests of two members that have passed CheckRows, each at a revision that the member has. They
 // are those of the last comparison if mayRecall is set. The error wraps conn.ErrNotPermitted for a user without the role root.
-func (c Cluster) DigestPair(ctx context.Context, members [2]world.Member, mayRecall bool) (digests [2]*etcddb.Digest, err error) {
-	digests = [2]*etcddb.Digest{c.recallDigest(members[0]), c.recallDigest(members[1])}
-	isUsable := func(d *etcddb.Digest) bool {
+func (c Cluster) DigestPair(ctx context.Context, members [2]world.Member, mayRecall bool) (digests [2]*dbrows.Digest, err error) {
+	digests = [2]*dbrows.Digest{c.recallDigest(members[0]), c.recallDigest(members[1])}
+	isUsable := func(d *dbrows.Digest) bool {
 		return mayRecall && d != nil && (d.Damage != nil || d.Report.Last >= d.Revision)
 	}
 	if !isUsable(digests[0]) || !isUsable(digests[1]) {

@@ -25,7 +25,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // fakeMember stands for a member of any size and speed, in the time of package synctest. Like etcd, it finishes a hash
@@ -185,7 +185,7 @@ func (m *fakeMember) writeSnapshot() []byte {
 	err = db.Update(func(tx *bbolt.Tx) error {
 		keys, errKeys := tx.CreateBucket([]byte("key"))
 		meta, errMeta := tx.CreateBucket([]byte("meta"))
-		errs := []error{errKeys, errMeta, meta.Put([]byte(etcddb.FinishedCompaction), etcddb.AppendRowName(nil, m.compacted, 0))}
+		errs := []error{errKeys, errMeta, meta.Put([]byte(dbrows.FinishedCompaction), dbrows.AppendRowName(nil, m.compacted, 0))}
 		for _, r := range m.rows {
 			errs = append(errs, keys.Put(r.name(), r.entry))
 		}
@@ -236,7 +236,7 @@ func newPut(revision int64, key, value string) row {
 }
 
 func (r row) name() []byte {
-	name := etcddb.AppendRowName(nil, r.revision, 0)
+	name := dbrows.AppendRowName(nil, r.revision, 0)
 	if r.isDeletion {
 		return append(name, 't')
 	}

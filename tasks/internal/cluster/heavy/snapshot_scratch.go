@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // ErrNoRoom says that a temporary snapshot was not received. It leaves half of the space, since a member may use that disk.
@@ -27,12 +27,12 @@ const scratchPatience = time.Minute
 // snapshotTimeout is for a large database. A member that sends nothing is noticed earlier.
 const snapshotTimeout = 2 * time.Hour
 
-// ReadDatabase receives a member's snapshot into a temporary file, and checks it as etcddb.Database.Check does. It is for
+// ReadDatabase receives a member's snapshot into a temporary file, and checks it as dbrows.Database.Check does. It is for
 // a reader of the values; see also Examine.
-func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(etcddb.Row) error) (etcddb.Report, error) {
+func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(dbrows.Row) error) (dbrows.Report, error) {
 	f, err := keyset.CreateScratch()
 	if err != nil {
-		return etcddb.Report{}, engine.Tag(err, ErrNoRoom)
+		return dbrows.Report{}, engine.Tag(err, ErrNoRoom)
 	}
 	defer f.Close()                     // it has no name, so this frees its space
 	if m.Quota == 0 && m.InUse > Tiny { // a tiny snapshot takes only a moment
@@ -44,18 +44,18 @@ func (c Cluster) ReadDatabase(ctx context.Context, m world.Member, visit func(et
 		return err
 	})
 	if err != nil {
-		return etcddb.Report{}, err
+		return dbrows.Report{}, err
 	}
-	sums, err := etcddb.ComputeSums(ctx, f, received)
+	sums, err := dbrows.ComputeSums(ctx, f, received)
 	if err != nil {
-		return etcddb.Report{}, err
+		return dbrows.Report{}, err
 	}
 	if sums.Stated == "" || sums.Pages != sums.Stated {
-		return etcddb.Report{}, etcddb.ErrTransfer
+		return dbrows.Report{}, dbrows.ErrTransfer
 	}
-	db, err := etcddb.Open(f, received, "the snapshot")
+	db, err := dbrows.Open(f, received, "the snapshot")
 	if err != nil {
-		return etcddb.Report{}, err
+		return dbrows.Report{}, err
 	}
 	return db.Check(ctx, io.Discard, visit)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // CompareMembers is Compare for two members that have answered a survey. It reads only the keys of the parts in which
@@ -25,7 +25,7 @@ func CompareMembers(ctx context.Context, c heavy.Cluster, suspect, kept world.Me
 		case err != nil:
 			return whole, err
 		}
-		ranges := etcddb.ListDifferences(digests[0], digests[1])
+		ranges := dbrows.ListDifferences(digests[0], digests[1])
 		return [2]Member{parts{live{c, suspect}, digests[0].Revision, ranges}, parts{live{c, kept}, digests[1].Revision, ranges}}, nil
 	})
 }
@@ -34,7 +34,7 @@ func CompareMembers(ctx context.Context, c heavy.Cluster, suspect, kept world.Me
 type parts struct {
 	live
 	revision int64
-	ranges   []etcddb.KeyRange
+	ranges   []dbrows.KeyRange
 }
 
 func (m parts) ReadRevision(context.Context) (int64, error) { return m.revision, nil }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
@@ -29,7 +29,7 @@ var ErrNotInHistory = errors.New("not in the cluster's history")
 
 // Cluster reads the keys of a pattern from the live cluster. It needs no permission beyond the pattern's prefix.
 type Cluster struct {
-	*etcd.Session
+	*examine.Session
 	Pattern keyset.Pattern
 }
 

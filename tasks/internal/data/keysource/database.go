@@ -8,12 +8,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
 // Member is a member of the cluster that has written a database.
-type Member = etcddb.Member
+type Member = dbrows.Member
 
 // database is what was read from a snapshot, or from the database of a data directory.
 type database struct {
@@ -29,7 +29,7 @@ func (o *Opener) readDatabase(ctx context.Context, f *os.File, name string) (dat
 	if err != nil {
 		return database{}, err
 	}
-	opened, err := etcddb.Open(f, info.Size(), name)
+	opened, err := dbrows.Open(f, info.Size(), name)
 	if err != nil {
 		return database{}, err
 	}
@@ -37,15 +37,15 @@ func (o *Opener) readDatabase(ctx context.Context, f *os.File, name string) (dat
 	if err != nil {
 		return database{}, err
 	}
-	var sums etcddb.Sums
+	var sums dbrows.Sums
 	var verifying errgroup.Group
-	if etcddb.HasSum(info.Size()) {
+	if dbrows.HasSum(info.Size()) {
 		verifying.Go(func() (err error) {
-			sums, err = etcddb.VerifySum(ctx, f, info.Size(), name)
+			sums, err = dbrows.VerifySum(ctx, f, info.Size(), name)
 			return err
 		})
 	}
-	report, err := opened.Check(ctx, io.Discard, func(r etcddb.Row) error { return history.Add(convertRow(r)) })
+	report, err := opened.Check(ctx, io.Discard, func(r dbrows.Row) error { return history.Add(convertRow(r)) })
 	if err := cmp.Or(verifying.Wait(), err); err != nil {
 		return database{}, err
 	}
@@ -53,7 +53,7 @@ func (o *Opener) readDatabase(ctx context.Context, f *os.File, name string) (dat
 	return db, history.Finish(max(1, report.Compacted), report.Last)
 }
 
-func convertRow(r etcddb.Row) keyset.Row {
+func convertRow(r dbrows.Row) keyset.Row {
 	return keyset.Row{
 		Name:     r.Key,
 		Revision: r.Revision, Created: r.Created, Version: r.Version,

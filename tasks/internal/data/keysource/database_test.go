@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 const testPage = 4096
@@ -126,7 +126,7 @@ func TestIntactFile(t *testing.T) {
 func TestTruncatedFile(t *testing.T) {
 	database, _ := makeDatabase(t, 40)
 	snapshot, dir := addSum(database), t.TempDir()
-	for end := 0; end < len(database); end += etcddb.Sector {
+	for end := 0; end < len(database); end += dbrows.Sector {
 		for _, length := range []int{end, end + 1, end + sha256.Size - 1, end + sha256.Size} {
 			_, err := readFile(t, dir, snapshot[:length])
 			if text := fmt.Sprint(err); !strings.Contains(text, "is truncated") && !strings.Contains(text, "is empty") {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/fetchdir"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/packing"
 )
@@ -95,7 +95,7 @@ func (s *Source) openHostFile(ctx context.Context) error {
 
 // findDatabase returns the database of a data directory, or of its directory member. A file is returned as it is.
 func findDatabase(ctx context.Context, host conn.Reader, given, name string) (file string, isSnapshot bool, err error) {
-	file, isInDataDir, err := etcddb.Find(given, name, func(path string) (fs.FileMode, error) {
+	file, isInDataDir, err := dbrows.Find(given, name, func(path string) (fs.FileMode, error) {
 		info, err := conn.Follow(ctx, host, path)
 		return info.Mode, err
 	})
@@ -133,14 +133,14 @@ func (s *Source) copyAndRead(ctx context.Context, host conn.Reader, file, name s
 	if err != nil {
 		return fmt.Errorf("cannot copy %s to this machine: %w", name, err)
 	}
-	if etcddb.HasChanged(f, bytes.NewReader(head)) {
+	if dbrows.HasChanged(f, bytes.NewReader(head)) {
 		return fmt.Errorf("%s changed while it was read, because its etcd is running. Use the live cluster as the source, or stop that member", name)
 	}
 	return s.unpackAndRead(ctx, f, name, isSnapshot)
 }
 
 func (s *Source) unpackAndRead(ctx context.Context, f *os.File, name string, isSnapshot bool) error {
-	head, _ := bufio.NewReader(io.NewSectionReader(f, 0, etcddb.Sector)).Peek(etcddb.Sector) // a shorter file has fewer bytes
+	head, _ := bufio.NewReader(io.NewSectionReader(f, 0, dbrows.Sector)).Peek(dbrows.Sector) // a shorter file has fewer bytes
 	if packing.Find(head) != "" {
 		var err error
 		if f, err = s.opener.unpack(ctx, f, name); err != nil {

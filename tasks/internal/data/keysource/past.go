@@ -16,7 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
@@ -66,7 +66,7 @@ func (o *Opener) readPastFromSnapshot(ctx context.Context, live *Cluster) (datab
 	if _, err := live.ReadRevision(ctx); err != nil {
 		return database{}, err
 	}
-	quota := etcd.ReadQuota(ctx, o.Look, live.Session.Cluster.Members)
+	quota := examine.ReadQuota(ctx, o.Look, live.Session.Cluster.Members)
 	var final error // another try would not help
 	err = live.Send(ctx, snapshotTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
 		_, err := heavy.ReceiveScratch(live.AddLogin(ctx, cc), cc, quota, f, o.Look.Progress)

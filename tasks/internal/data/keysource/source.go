@@ -12,8 +12,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/tasks/backup"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
@@ -68,7 +68,7 @@ func (o *Opener) keep(f *os.File) {
 // Cluster returns the live cluster.
 func (o *Opener) Cluster(ctx context.Context) (*Cluster, error) {
 	if o.live == nil {
-		session, err := etcd.OpenSession(ctx, o.Look)
+		session, err := examine.OpenSession(ctx, o.Look)
 		if err != nil {
 			return nil, err
 		}

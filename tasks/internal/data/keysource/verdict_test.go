@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/datadir"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/snapshot"
 )
 
 func TestMain(m *testing.M) {
@@ -77,7 +77,7 @@ func TestVerdictsAgree(t *testing.T) {
 			warnings := slices.DeleteFunc(s.Notes, func(note string) bool { return strings.Contains(note, "has no checksum") })
 			byKeys := describeVerdict(path, warnings, err)
 
-			var status dbfile.Contents
+			var status dbcheck.Contents
 			err = onhost.Here(t.Context(), "snapshot-status", map[string]any{"path": path, "unhashed": true}, &status)
 			byRestore := describeVerdict(path, status.Warnings, err)
 			if byKeys != byRestore || !strings.HasPrefix(byKeys, c.want) {
@@ -86,7 +86,7 @@ func TestVerdictsAgree(t *testing.T) {
 			if strings.Contains(c.want, "sha256") { // a data directory has no checksum
 				return
 			}
-			var data datadir.Observation
+			var data memberdata.Observation
 			errData := onhost.Here(t.Context(), "data-dir-database", map[string]any{"path": path}, &data)
 			if (errData == nil) != (err == nil) {
 				t.Errorf("data directory: got %v, want %s", errData, c.want)

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 )
 
@@ -19,7 +19,7 @@ import (
 // Location is where a member's data is. With zero Dirs, the inventory and the unit on the host say that.
 type Location struct {
 	Host string
-	Dirs ondisk.Dirs
+	Dirs rawformat.Dirs
 }
 
 // Reading is what was read at a Location.
@@ -69,7 +69,7 @@ func ReadWALs(ctx context.Context, l engine.Look, hosts []string) (byHost map[st
 
 func readRange(ctx context.Context, l engine.Look, at Location, first, last uint64) Reading {
 	host, err := openHost(ctx, l, at.Host)
-	if err == nil && at.Dirs == (ondisk.Dirs{}) {
+	if err == nil && at.Dirs == (rawformat.Dirs{}) {
 		spec := l.Cluster.On(at.Host)
 		at.Dirs, err = inspect.ReadDirs(ctx, host, spec.Unit, spec.DataDir)
 	}

@@ -7,15 +7,15 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // Request is the request of the verb data-dir-excerpt, which answers with an Excerpt.
 type Request struct {
-	ondisk.Dirs
+	rawformat.Dirs
 	// First and Last are the indexes of the wanted entries. If Last is 0, the end of the WAL is wanted.
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
@@ -23,7 +23,7 @@ type Request struct {
 
 // Compare compares the data on a host with the WALs of the voters that serve in c, the leader's first. It changes
 // nothing. Whatever cannot be read makes the result Unknown.
-func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Reader, dirs ondisk.Dirs) Comparison {
+func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Reader, dirs rawformat.Dirs) Comparison {
 	own, err := readExcerpt(ctx, host, Request{Dirs: dirs})
 	if err != nil {
 		return Comparison{Why: fmt.Sprintf("its WAL could not be read (%v)", err), Unread: err}

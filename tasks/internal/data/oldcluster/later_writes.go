@@ -19,7 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // A confirmation covers what clients write until the process that got it ends. A later process compares each WAL with
@@ -176,7 +176,7 @@ func (c *Consent) FindLaterWrites(ctx context.Context, l engine.Look, hosts []st
 		return c.describe([]hostWrites{{host: "this machine", err: c.unread}}, l.RunID)
 	}
 	found := lists.MapParallel(hosts, func(host string) hostWrites {
-		count, err := askHost[int](ctx, l, host, "data-dir-later-writes", func(dirs ondisk.Dirs) any {
+		count, err := askHost[int](ctx, l, host, "data-dir-later-writes", func(dirs rawformat.Dirs) any {
 			return WritesRequest{WALDir: dirs.WAL, After: c.ends, Within: time.Since(c.until)}
 		})
 		return hostWrites{host, count, err}

@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // hostTimeout includes the time for sending this program to the host.
 const hostTimeout = 5 * time.Minute
 
 // askHost runs a verb on the data of a host's member. newRequest is called just before the request is sent.
-func askHost[A any](ctx context.Context, l engine.Look, host, verb string, newRequest func(ondisk.Dirs) any) (answer A, err error) {
+func askHost[A any](ctx context.Context, l engine.Look, host, verb string, newRequest func(rawformat.Dirs) any) (answer A, err error) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 	r, start, err := inspect.ReadStart(ctx, l, host)

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/route"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
@@ -49,7 +49,7 @@ func FindOmitted(ctx context.Context, l engine.Look, hosts []string, live world.
 		if noted, ok := memo.Get[Membership](l.Kept, host); ok {
 			return noted
 		}
-		m, err := askHost[Membership](ctx, l, host, "data-dir-members", func(dirs ondisk.Dirs) any { return dirs })
+		m, err := askHost[Membership](ctx, l, host, "data-dir-members", func(dirs rawformat.Dirs) any { return dirs })
 		if err != nil {
 			failures[slices.Index(hosts, host)] = host + ": " + prose.OneLine(err.Error())
 		}

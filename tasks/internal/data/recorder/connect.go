@@ -11,7 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -96,16 +96,16 @@ func (r *recorder) confirmLoss(m member, found breach) error {
 }
 
 // listUndiverged returns the members that may continue the recorded history, the best first.
-func (r *recorder) listUndiverged(s *etcd.Session) []member {
+func (r *recorder) listUndiverged(s *examine.Session) []member {
 	return lists.Filter(rankMembers(s, r.avoided), func(m member) bool { return !slices.Contains(r.diverged, m.ID) })
 }
 
 // findMember also asks the members that were seen last, since the inventory's may all have been replaced.
 func (r *recorder) findMember(ctx context.Context, l engine.Look) (member, error) {
-	session, err := etcd.OpenSession(ctx, l)
+	session, err := examine.OpenSession(ctx, l)
 	if err != nil && len(r.endpoints) > 0 && !slices.Equal(r.endpoints, l.Cluster.Endpoints) {
 		l.Cluster.Endpoints = r.endpoints
-		if known, failed := etcd.OpenSession(ctx, l); failed == nil && known.Cluster.ID == r.spool.read().ClusterID {
+		if known, failed := examine.OpenSession(ctx, l); failed == nil && known.Cluster.ID == r.spool.read().ClusterID {
 			session, err = known, nil
 		}
 	}
@@ -120,7 +120,7 @@ func (r *recorder) findMember(ctx context.Context, l engine.Look) (member, error
 	return chooseMember(session, r.avoided)
 }
 
-func listEndpoints(s *etcd.Session) (all []string) {
+func listEndpoints(s *examine.Session) (all []string) {
 	for _, m := range s.Cluster.Members {
 		if m.Endpoint != "" {
 			all = append(all, m.Endpoint)

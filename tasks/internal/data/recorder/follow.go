@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -25,7 +25,7 @@ const mostPartBytes = 2 << 20
 type following struct {
 	*recorder
 	member      member
-	survey      *etcd.Session // the newest
+	survey      *examine.Session // the newest
 	watch       *watch
 	onRecording func()
 

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
@@ -100,7 +100,7 @@ type ballot struct {
 
 // collectHashes asks one member after another until two agree, since a corrupt member's hash would make an intact
 // recording look wrong. The leader is asked last.
-func collectHashes(ctx context.Context, s *etcd.Session, revision int64) vote {
+func collectHashes(ctx context.Context, s *examine.Session, revision int64) vote {
 	voters := lists.Count(s.Cluster.Members, func(m world.Member) bool { return !m.Learner })
 	v := vote{needed: min(voters, 2)}
 	members := rankMembers(s, "")

@@ -16,8 +16,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -27,11 +27,11 @@ const requestTimeout = 3 * time.Second
 // member is the member that is watched. Its methods may be called by several goroutines.
 type member struct {
 	world.Member
-	session *etcd.Session
+	session *examine.Session
 }
 
 // chooseMember prefers a follower, so that the watch costs the leader nothing, and not the member that has just failed.
-func chooseMember(s *etcd.Session, avoided string) (member, error) {
+func chooseMember(s *examine.Session, avoided string) (member, error) {
 	usable := rankMembers(s, avoided)
 	if len(usable) == 0 {
 		return member{}, errors.New("no member is healthy")
@@ -40,7 +40,7 @@ func chooseMember(s *etcd.Session, avoided string) (member, error) {
 }
 
 // rankMembers returns the healthy voters: the followers, then the leader, and then the one with the ID avoided.
-func rankMembers(s *etcd.Session, avoided string) (usable []member) {
+func rankMembers(s *examine.Session, avoided string) (usable []member) {
 	for _, m := range s.Cluster.Members {
 		if m.Health == world.Healthy && !m.Learner && m.Endpoint != "" {
 			usable = append(usable, member{m, s})

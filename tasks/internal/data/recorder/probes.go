@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -163,7 +163,7 @@ func (f *following) watchUsers(ctx context.Context, l engine.Look) {
 				return
 			}
 			l.Cluster.Endpoints = listEndpoints(current.session)
-			session, err := etcd.OpenSession(ctx, l)
+			session, err := examine.OpenSession(ctx, l)
 			if isNew = err == nil && session.Cluster.ID == f.member.session.Cluster.ID; isNew {
 				current.session = session
 			}
@@ -181,7 +181,7 @@ func (f *following) noteUsers(users string) error {
 }
 
 // noteMembers moves the watch away from a member that has become the leader.
-func (f *following) noteMembers(s *etcd.Session) error {
+func (f *following) noteMembers(s *examine.Session) error {
 	f.survey, f.endpoints, f.avoided = s, listEndpoints(s), ""
 	f.backups.noteRelease(&s.Cluster)
 	better, err := chooseMember(s, "")

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -37,7 +37,7 @@ func TestWatchWaitsForTheLastFragment(t *testing.T) {
 		return encode(t, a)
 	}
 	var got []string
-	w := watch{member: member{session: &etcd.Session{Cluster: world.Cluster{ID: "c"}}}}
+	w := watch{member: member{session: &examine.Session{Cluster: world.Cluster{ID: "c"}}}}
 	w.take = func(r *revision) error {
 		got = append(got, fmt.Sprint(r.number, "x", len(r.leases)))
 		return nil

@@ -15,9 +15,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/binding"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
@@ -79,7 +79,7 @@ func (n listedNode) countKeys() (count int) {
 func countListed(ctx context.Context, l engine.Look, endpoint, clusterID string) int {
 	ctx, cancel := context.WithTimeout(ctx, liveTimeout)
 	defer cancel()
-	answer, err := etcd.GetHTTP(ctx, l, strings.TrimSuffix(endpoint, "/")+"/v2/keys/?recursive=true")
+	answer, err := etcdclient.GetHTTP(ctx, l, strings.TrimSuffix(endpoint, "/")+"/v2/keys/?recursive=true")
 	if err != nil {
 		return 0
 	}
@@ -101,7 +101,7 @@ type hostReading struct {
 	unread     string // why the data may have more keys
 }
 
-func readHost(ctx context.Context, l engine.Look, host string, read func(context.Context, conn.Reader, ondisk.Dirs) (Content, error)) hostReading {
+func readHost(ctx context.Context, l engine.Look, host string, read func(context.Context, conn.Reader, rawformat.Dirs) (Content, error)) hostReading {
 	r, seen, err := inspect.ReadStart(ctx, l, host)
 	if r == nil { // without a unit, the data may still be in the inventory's directory
 		return hostReading{unread: host + ": " + err.Error()}

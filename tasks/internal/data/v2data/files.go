@@ -13,7 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // listing has the paths of a member's raft snapshots and WAL files.
@@ -22,7 +22,7 @@ type listing struct {
 	snapshotsErr, segmentsErr error
 }
 
-func listFiles(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) listing {
+func listFiles(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) listing {
 	snapshots := &conn.Glance{What: conn.ReadDir, Path: dirs.SnapDir()}
 	segments := &conn.Glance{What: conn.ReadDir, Path: dirs.WAL}
 	conn.LookAt(ctx, r, snapshots, segments)

@@ -20,8 +20,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // Verbs lists the operations of this package that run on a host.
@@ -106,7 +106,7 @@ func loadStore(file string) (v2store.Store, uint64, error) {
 // record, and starts from an earlier snapshot if the record is missing.
 func isInWAL(log string, index uint64) (known bool) {
 	_ = readLog(log, index, func(kind int64, data []byte) { // readRequests reports damage
-		known = known || (kind == wal.SnapshotType && ondisk.ParseMessage(data)[1].Number == index) // walpb.Snapshot
+		known = known || (kind == wal.SnapshotType && rawformat.ParseMessage(data)[1].Number == index) // walpb.Snapshot
 	})
 	return known
 }
@@ -150,7 +150,7 @@ func readLog(dir string, index uint64, visit func(kind int64, data []byte)) erro
 // request is a v2 request in the log.
 type request struct {
 	index  uint64
-	fields ondisk.Message
+	fields rawformat.Message
 }
 
 // Fields of a request (etcdserverpb.Request of etcd 3.5).
@@ -174,7 +174,7 @@ func readRequests(ctx context.Context, log string, after uint64) (requests []req
 		if kind != wal.EntryType || ctx.Err() != nil {
 			return
 		}
-		entry := ondisk.ParseMessage(data) // raftpb.Entry
+		entry := rawformat.ParseMessage(data) // raftpb.Entry
 		index := entry[3].Number
 		for len(requests) > 0 && requests[len(requests)-1].index >= index {
 			requests = requests[:len(requests)-1] // a new leader has replaced it
@@ -191,12 +191,12 @@ var methods = []string{"PUT", "POST", "DELETE", "QGET", "SYNC"}
 
 // requestIn returns the v2 request in an entry; nil if it has none. It is the entry itself,
 // or the second field of an etcdserverpb.InternalRaftRequest.
-func requestIn(data []byte) ondisk.Message {
-	entry := ondisk.ParseMessage(data)
+func requestIn(data []byte) rawformat.Message {
+	entry := rawformat.ParseMessage(data)
 	if slices.Contains(methods, string(entry[method].Bytes)) {
 		return entry
 	}
-	if inner := ondisk.ParseMessage(entry[2].Bytes); slices.Contains(methods, string(inner[method].Bytes)) {
+	if inner := rawformat.ParseMessage(entry[2].Bytes); slices.Contains(methods, string(inner[method].Bytes)) {
 		return inner
 	}
 	return nil

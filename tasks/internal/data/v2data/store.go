@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -20,12 +20,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // openSnapshot returns the v2 store in the file of a raft snapshot, as JSON, and the index of
 // its last entry.
 func openSnapshot(raw []byte) (state []byte, index uint64, err error) {
-	file := ondisk.ParseMessage(raw) // snappb.snapshot
+	file := rawformat.ParseMessage(raw) // snappb.snapshot
 	if file == nil || uint32(file[1].Number) != crc32.Checksum(file[2].Bytes, castagnoli) {
 		return nil, 0, errors.New("the raft snapshot is damaged")
 	}
-	snapshot := ondisk.ParseMessage(file[2].Bytes) // raftpb.Snapshot
-	return snapshot[1].Bytes, ondisk.ParseMessage(snapshot[2].Bytes)[2].Number, nil
+	snapshot := rawformat.ParseMessage(file[2].Bytes) // raftpb.Snapshot
+	return snapshot[1].Bytes, rawformat.ParseMessage(snapshot[2].Bytes)[2].Number, nil
 }
 
 // Directories of the v2 store.

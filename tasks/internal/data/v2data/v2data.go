@@ -14,9 +14,9 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/releases"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // Content is what the v2 store of a member would have after its next start. etcd's own entries do not count.
@@ -57,7 +57,7 @@ type replayAnswer struct {
 // Read reads the newest raft snapshot of a member, and the WAL after it. etcd may be running. This program is sent to
 // the host only if the WAL may have v2 requests of clients, or the snapshot is large.
 // With an error, the Content is what was seen in the readable parts.
-func Read(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Content, error) {
+func Read(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (Content, error) {
 	return readListed(ctx, r, dirs, listFiles(ctx, r, dirs))
 }
 
@@ -65,7 +65,7 @@ func Read(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Content, error)
 const mostBriefSegments = 2
 
 // readBriefly is Read for commands that run often. Beside a long WAL, it reads only the raft snapshot.
-func readBriefly(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Content, error) {
+func readBriefly(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (Content, error) {
 	files := listFiles(ctx, r, dirs)
 	newest := files.newestSnapshot()
 	if len(segmentsFrom(files.segments, newest.index)) > mostBriefSegments {
@@ -74,7 +74,7 @@ func readBriefly(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Content,
 	return readListed(ctx, r, dirs, files)
 }
 
-func readListed(ctx context.Context, r conn.Reader, dirs ondisk.Dirs, files listing) (Content, error) {
+func readListed(ctx context.Context, r conn.Reader, dirs rawformat.Dirs, files listing) (Content, error) {
 	if errors.Is(files.snapshotsErr, fs.ErrNotExist) && errors.Is(files.segmentsErr, fs.ErrNotExist) {
 		return Content{}, ErrNoData
 	}
@@ -130,7 +130,7 @@ func readSnapshot(ctx context.Context, r conn.Reader, file string) (Content, err
 
 // HasRequests reports whether the WAL after the newest raft snapshot may have any v2 request. Until etcd 3.5, each
 // start of a member writes one.
-func HasRequests(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (bool, error) {
+func HasRequests(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (bool, error) {
 	files := listFiles(ctx, r, dirs)
 	newest := files.newestSnapshot()
 	logged, err := findRequests(ctx, r, segmentsFrom(files.segments, newest.index), newest.index)

@@ -21,7 +21,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // headSize is how many bytes at the beginning of a file tell its format.
@@ -33,7 +33,7 @@ const encrypted = "age"
 // Find names the format that begins with these bytes; "" if the file is not packed.
 func Find(head []byte) string {
 	switch {
-	case ondisk.HasMagic(head):
+	case rawformat.HasMagic(head):
 		return ""
 	case bytes.HasPrefix(head, []byte("PK")):
 		return "zip"
@@ -151,7 +151,7 @@ func (u *unpacker) take(name string, r io.Reader) error {
 	if err != nil && err != io.EOF {
 		return err
 	}
-	if !ondisk.HasMagic(head) {
+	if !rawformat.HasMagic(head) {
 		return nil
 	}
 	if u.found = append(u.found, name); len(u.found) > 1 {

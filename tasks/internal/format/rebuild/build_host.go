@@ -14,14 +14,14 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 var (
 	metaBucket      = []byte("meta")
 	leaseBucket     = []byte("lease")
-	compactionNames = [][]byte{[]byte(etcddb.ScheduledCompaction), []byte(etcddb.FinishedCompaction)}
+	compactionNames = [][]byte{[]byte(dbrows.ScheduledCompaction), []byte(dbrows.FinishedCompaction)}
 )
 
 // Build writes the snapshot. It reads all rows twice: first to learn which of them a compaction has removed, and then
@@ -180,7 +180,7 @@ func (s *survey) noteCompaction(tx *bbolt.Tx) error {
 		return nil
 	}
 	for _, name := range compactionNames {
-		if err := tx.Bucket(metaBucket).Put(name, etcddb.AppendRowName(nil, s.compaction, 0)); err != nil {
+		if err := tx.Bucket(metaBucket).Put(name, dbrows.AppendRowName(nil, s.compaction, 0)); err != nil {
 			return err
 		}
 	}
@@ -223,6 +223,6 @@ func (a *Answer) appendChecksum(path string) error {
 		return err
 	}
 	stopSyncing := onhost.KeepSyncing(f.Sync)
-	a.Size, a.SHA256, err = etcddb.AppendSum(f)
+	a.Size, a.SHA256, err = dbrows.AppendSum(f)
 	return cmp.Or(err, stopSyncing(), f.Sync())
 }

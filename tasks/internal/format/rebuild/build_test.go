@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 func encodePut(name string, value []byte, created, revision, version int64) []byte {
@@ -36,7 +36,7 @@ func writeBackup(t *testing.T, path string) {
 		must(t, err)
 		_, err = tx.CreateBucket(metaBucket)
 		must(t, err)
-		return keys.Put(etcddb.AppendRowName(nil, 2, 0), encodePut("a", nil, 2, 2, 1))
+		return keys.Put(dbrows.AppendRowName(nil, 2, 0), encodePut("a", nil, 2, 2, 1))
 	}))
 	must(t, db.Close())
 }

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // server is a genuine etcd with one member, and a client of it.

@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/bbolt"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 var keyBucket = []byte("key")
@@ -24,8 +24,8 @@ type row struct {
 	isRecorded  bool // it is not from the backup
 }
 
-func (r row) isDeletion() bool { return etcddb.IsDeletion(r.name) }
-func (r row) revision() int64  { return etcddb.RevisionOf(r.name) }
+func (r row) isDeletion() bool { return dbrows.IsDeletion(r.name) }
+func (r row) revision() int64  { return dbrows.RevisionOf(r.name) }
 
 // source is the rows of the backup, followed by the recorded ones up to the wanted revision.
 type source struct {
@@ -37,7 +37,7 @@ type source struct {
 }
 
 func openSource(backup *bbolt.Tx, q Request) (source, error) {
-	revisions, err := etcddb.ReadFileRevisions(backup.DB().Path())
+	revisions, err := dbrows.ReadFileRevisions(backup.DB().Path())
 	return source{backup: backup, records: q.Records, wanted: q.Revision, last: revisions.Last, compacted: revisions.Compacted}, err
 }
 
@@ -110,10 +110,10 @@ func (r *recordReader) beginRevision(record segment.Record) error {
 }
 
 func (r *recordReader) addEvent(record segment.Record) error {
-	r.row = row{name: etcddb.AppendRowName(r.row.name[:0], r.revision, r.position), value: record.Body, isRecorded: true}
+	r.row = row{name: dbrows.AppendRowName(r.row.name[:0], r.revision, r.position), value: record.Body, isRecorded: true}
 	r.position++
 	if record.Kind == segment.DeletionKind {
-		r.deleted = protowire.AppendBytes(protowire.AppendTag(r.deleted[:0], etcddb.KeyField, protowire.BytesType), record.Body)
+		r.deleted = protowire.AppendBytes(protowire.AppendTag(r.deleted[:0], dbrows.KeyField, protowire.BytesType), record.Body)
 		r.row.name, r.row.value = append(r.row.name, 't'), r.deleted
 	}
 	switch {

@@ -7,7 +7,7 @@ import (
 	"hash/maphash"
 	"math"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/etcddb"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
@@ -43,11 +43,11 @@ func surveyRows(ctx context.Context, from source) (*survey, error) {
 }
 
 func (s *survey) addRow(r row) error {
-	name := keyset.FindField(r.value, etcddb.KeyField)
+	name := keyset.FindField(r.value, dbrows.KeyField)
 	s.hasRaise = s.hasRaise || len(name) == 0
 	digest := [2]uint64{maphash.Bytes(s.seeds[0], name), maphash.Bytes(s.seeds[1], name)}
 	before, existed := s.keys[digest]
-	written := key{len(s.replaced), keyset.FindNumber(r.value, etcddb.CreatedField), keyset.FindNumber(r.value, etcddb.VersionField), keyset.FindNumber(r.value, etcddb.LeaseField)}
+	written := key{len(s.replaced), keyset.FindNumber(r.value, dbrows.CreatedField), keyset.FindNumber(r.value, dbrows.VersionField), keyset.FindNumber(r.value, dbrows.LeaseField)}
 	if r.isRecorded && !follows(r, written, before, existed) {
 		return refuse(CodeOtherHistory, "the change of %s at revision %d does not follow from the earlier revisions, so the backup and the segments "+
 			"are not of one history, or a change is missing", keyset.Show(name), r.revision())

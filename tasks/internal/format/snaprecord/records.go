@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/format/dbfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 )
 
 // Record describes a snapshot, in the file PATH.json next to it.
@@ -24,7 +24,7 @@ type Record struct {
 	Server    string    `json:"server"` // the version of the member's etcd
 	TakenAt   time.Time `json:"taken_at"`
 	V2Keys    int       `json:"v2_keys,omitempty"` // that the cluster had, and the snapshot lacks
-	dbfile.Contents
+	dbcheck.Contents
 }
 
 // Format is the format of both records.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 //go:embed disks.sh
@@ -55,7 +55,7 @@ type entry struct {
 func (s *survey) readDisks(ctx context.Context) ([]disk, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	databaseAt, walAt := s.locate(ondisk.DefaultDirs(s.member.DataDir).SnapDir()), s.locate(s.member.WALDir)
+	databaseAt, walAt := s.locate(rawformat.DefaultDirs(s.member.DataDir).SnapDir()), s.locate(s.member.WALDir)
 	var walFree uint64
 	var walErr error
 	var reading sync.WaitGroup

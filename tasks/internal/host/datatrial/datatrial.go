@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // Request is the request of the verb data-dir-trial.
 type Request struct {
-	ondisk.Dirs
+	rawformat.Dirs
 	Binary   string        `json:"binary"`
 	Commit   uint64        `json:"commit"`    // etcd has to apply the WAL up to this index
 	Timeout  time.Duration `json:"timeout"`   // for the copy and the start together

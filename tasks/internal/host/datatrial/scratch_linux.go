@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/engine/size"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 const (
@@ -39,7 +39,7 @@ func listData(dataDir, walDir string) (memberData, error) {
 	}
 	stat := info.Sys().(*syscall.Stat_t)
 	d.owner = syscall.Credential{Uid: stat.Uid, Gid: stat.Gid}
-	for name, dir := range map[string]string{"snap": ondisk.DefaultDirs(dataDir).SnapDir(), "wal": walDir} {
+	for name, dir := range map[string]string{"snap": rawformat.DefaultDirs(dataDir).SnapDir(), "wal": walDir} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return d, err

@@ -3,7 +3,7 @@ package datatrial
 import (
 	"context"
 
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
 // Try runs no etcd, which would connect to the peers in the data.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdbinary"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/privateetcd"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 const (

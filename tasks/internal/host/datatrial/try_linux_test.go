@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
 func must(t *testing.T, errs ...error) {

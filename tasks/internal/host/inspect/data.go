@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/proc"
 )
 
@@ -130,7 +130,7 @@ func (h *Host) listOpenFiles() (all []*openFile) {
 		all = append(all, o)
 	}
 	if p.Database.Inode != 0 {
-		add("database", p.Database, func(_ etcdunit.Start, dir string) string { return ondisk.DefaultDirs(dir).Database() })
+		add("database", p.Database, func(_ etcdunit.Start, dir string) string { return rawformat.DefaultDirs(dir).Database() })
 	}
 	for i, f := range p.Logs {
 		if f.Inode != 0 && (f.Hidden || i == len(p.Logs)-1) {

@@ -9,8 +9,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 // DataOf reads which member and cluster the data on the task's host belongs to, wherever the settings of its unit place
@@ -25,7 +25,7 @@ func DataOf(ctx context.Context, l engine.Look) (world.Data, error) {
 	}
 	found, err := ReadOwner(ctx, l.Host, dirs)
 	if err == nil && found.LacksWAL && dirs.HasSeparateWAL() { // the data may be older than the setting
-		found, err = ReadOwner(ctx, l.Host, ondisk.DefaultDirs(dirs.Data))
+		found, err = ReadOwner(ctx, l.Host, rawformat.DefaultDirs(dirs.Data))
 	}
 	return found.Data, err
 }
@@ -37,7 +37,7 @@ func OwnerOfData(ctx context.Context, host conn.Reader, dir string, start etcdun
 }
 
 // FollowOwner is OwnerOfData that also returns the directories after their links, each "" if nothing is there.
-func FollowOwner(ctx context.Context, host conn.Reader, dir string, start etcdunit.Start) (owner Owner, real ondisk.Dirs, err error) {
+func FollowOwner(ctx context.Context, host conn.Reader, dir string, start etcdunit.Start) (owner Owner, real rawformat.Dirs, err error) {
 	wal := FindDirs(start, dir).WAL // a start is refused if the settings are unclear (Q11)
 	if real.Data, err = realPath(ctx, host, dir); err != nil {
 		return owner, real, err
@@ -45,7 +45,7 @@ func FollowOwner(ctx context.Context, host conn.Reader, dir string, start etcdun
 	if real.WAL, err = realPath(ctx, host, wal); err != nil {
 		return owner, real, err
 	}
-	owner, err = ReadOwner(ctx, host, ondisk.Dirs{Data: cmp.Or(real.Data, dir), WAL: cmp.Or(real.WAL, wal)})
+	owner, err = ReadOwner(ctx, host, rawformat.Dirs{Data: cmp.Or(real.Data, dir), WAL: cmp.Or(real.WAL, wal)})
 	return owner, real, err
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 // thisMachine runs queries here, as a host of a sandbox if it has a root.

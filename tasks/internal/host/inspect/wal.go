@@ -11,14 +11,14 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 )
 
 // FindDirs returns the directories of a member with these settings and this data directory. If the settings cannot be
 // determined, the WAL has its default path, so a WAL that is not found proves nothing unless ShowsWALDir holds.
-func FindDirs(start etcdunit.Start, dataDir string) ondisk.Dirs {
-	dirs := ondisk.DefaultDirs(dataDir)
+func FindDirs(start etcdunit.Start, dataDir string) rawformat.Dirs {
+	dirs := rawformat.DefaultDirs(dataDir)
 	outside, _ := start.LogOutside(dataDir) // it has no value if there is a reason
 	if path.IsAbs(outside.Value) {
 		dirs.WAL = path.Clean(outside.Value)
@@ -33,8 +33,8 @@ func ShowsWALDir(start etcdunit.Start) bool {
 }
 
 // ReadDirs is FindDirs for the next start of a unit. It returns the defaults if there is no such unit, and with an error.
-func ReadDirs(ctx context.Context, r conn.Reader, unit, dataDir string) (ondisk.Dirs, error) {
-	defaults := ondisk.DefaultDirs(dataDir)
+func ReadDirs(ctx context.Context, r conn.Reader, unit, dataDir string) (rawformat.Dirs, error) {
+	defaults := rawformat.DefaultDirs(dataDir)
 	if unit == "" {
 		return defaults, nil
 	}
@@ -83,7 +83,7 @@ const (
 
 // ReadOwner reads whose data is in dirs, in one round trip. Data that cannot be read is not Known. Only a lost
 // connection is an error.
-func ReadOwner(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Owner, error) {
+func ReadOwner(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (Owner, error) {
 	head, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", walHeadScript, "sh", dirs.Data, dirs.WAL}, Brief: true})
 	switch {
 	case errors.Is(err, conn.ErrUnreachable), errors.Is(err, conn.ErrRefused), ctx.Err() != nil:
@@ -93,7 +93,7 @@ func ReadOwner(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Owner, err
 	}
 	switch head.ExitCode {
 	case exitHasData, exitOnlyWAL:
-		wal, _ := ondisk.ParseWAL(bytes.NewReader(head.Stdout)) // the IDs are empty if the damage comes before them
+		wal, _ := rawformat.ParseWAL(bytes.NewReader(head.Stdout)) // the IDs are empty if the damage comes before them
 		data := world.Data{Known: true, Present: true, Member: wal.Member, Cluster: wal.Cluster}
 		return Owner{Data: data, OnlyWAL: head.ExitCode == exitOnlyWAL}, nil
 	case exitLacksWAL:
@@ -105,11 +105,11 @@ func ReadOwner(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (Owner, err
 }
 
 // ReadWAL reads whose WAL is in dirs, and where it ends, from its last file. The error wraps fs.ErrNotExist if there
-// is no WAL, and ondisk.ErrDamaged if the result covers only the part before the damage.
-func ReadWAL(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (ondisk.WAL, error) {
+// is no WAL, and rawformat.ErrDamaged if the result covers only the part before the damage.
+func ReadWAL(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (rawformat.WAL, error) {
 	infos, err := r.ReadDir(ctx, dirs.WAL)
 	if err != nil {
-		return ondisk.WAL{}, err
+		return rawformat.WAL{}, err
 	}
 	last := ""
 	for _, i := range infos { // in the order of their names, which is that of the WAL
@@ -118,11 +118,11 @@ func ReadWAL(ctx context.Context, r conn.Reader, dirs ondisk.Dirs) (ondisk.WAL, 
 		}
 	}
 	if last == "" {
-		return ondisk.WAL{}, fmt.Errorf("%s: %w", dirs.WAL, fs.ErrNotExist)
+		return rawformat.WAL{}, fmt.Errorf("%s: %w", dirs.WAL, fs.ErrNotExist)
 	}
 	file := conn.Stream(ctx, r, last)
 	defer file.Close()
-	wal, err := ondisk.ParseWAL(file)
+	wal, err := rawformat.ParseWAL(file)
 	if err != nil {
 		return wal, fmt.Errorf("%s: %w", last, err)
 	}

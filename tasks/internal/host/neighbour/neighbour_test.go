@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
+	"github.com/etcdplay/etcdplay/tasks/internal/types/systemd"
 )
 
 func newMember(name, id, peerURL string) Member {

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdbinary"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // The member's name and peer URL. Data that is restored for a private etcd must have these.

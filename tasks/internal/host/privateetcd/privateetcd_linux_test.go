@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
 func TestMain(m *testing.M) {

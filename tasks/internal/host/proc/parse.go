@@ -13,7 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // observation is a part of the script's output: the rest of each line, by its first word.
@@ -94,7 +94,7 @@ func parseProcess(host, f observation) (p Process, ok bool) {
 	p.setFiles(f)
 	p.setNetwork(f)
 	p.setSockets(f, strings.TrimSpace(host.first("order")) == "0100")
-	hasData := len(p.Logs) > 0 || strings.HasSuffix(p.Database.Path, "/"+ondisk.DatabaseFile)
+	hasData := len(p.Logs) > 0 || strings.HasSuffix(p.Database.Path, "/"+rawformat.DatabaseFile)
 	if hasData && len(p.Listeners) > 0 { // the flags of the etcd that is built into this program follow a command
 		for len(p.Argv) > 1 && (p.Argv[1] == "--" || !strings.HasPrefix(p.Argv[1], "-")) {
 			p.Argv = slices.Delete(p.Argv, 1, 2)
@@ -163,7 +163,7 @@ func (p *Process) setFiles(f observation) {
 	best := 0
 	for _, fd := range slices.Sorted(maps.Keys(files)) {
 		file, rank := files[fd], 0
-		switch isNamed := strings.HasSuffix(file.Path, "/"+ondisk.DatabaseFile); {
+		switch isNamed := strings.HasSuffix(file.Path, "/"+rawformat.DatabaseFile); {
 		case path.Ext(file.Path) == ".wal":
 			p.Logs = append(p.Logs, file)
 		case isNamed && !file.Deleted:

@@ -29,7 +29,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 //go:embed processes.sh
@@ -136,7 +136,7 @@ func (p Process) HostPath(file string) string {
 
 // DataDir returns the data directory whose database is open, as a path of the host; "" if that is not known.
 func (p Process) DataDir() string {
-	dir, ok := strings.CutSuffix(p.Database.Path, "/"+ondisk.DatabaseFile)
+	dir, ok := strings.CutSuffix(p.Database.Path, "/"+rawformat.DatabaseFile)
 	if !ok {
 		return ""
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
-	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/clientcert"
 )
 
 // findLockedOut returns who connects with the member before a change, and not after it. Of the clients, only this

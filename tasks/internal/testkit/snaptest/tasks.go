@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
-	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 )
 
 // Main runs the tests. It also makes the test binary the program that serves these verbs on a host.

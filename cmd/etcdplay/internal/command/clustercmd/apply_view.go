@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/command/clustercmd/drift"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/command/clustercmd/steps"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/backup"
 )
 
 // listManyBackups shows the newest good backup of each cluster in each place.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
+	"github.com/etcdplay/etcdplay/cmd/internal/hosts"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"

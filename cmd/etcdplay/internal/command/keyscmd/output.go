@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 )
 
 // output prints keys and values. Unlike the console, it removes no secrets, since a value that contains a password

@@ -10,8 +10,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/twin"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/twin"
+	"github.com/etcdplay/etcdplay/cmd/internal/rehearsal"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lists"

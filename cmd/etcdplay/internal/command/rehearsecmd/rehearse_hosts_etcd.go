@@ -17,7 +17,7 @@ import (
 	etcd "go.etcd.io/etcd/api/v3/version"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/twin"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/twin"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"

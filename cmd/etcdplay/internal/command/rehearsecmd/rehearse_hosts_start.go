@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/twin"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/twin"
+	"github.com/etcdplay/etcdplay/cmd/internal/rehearsal"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
 // repairTimeout is how long the start of a member may take that got the settings of another one.
@@ -152,7 +151,7 @@ func (r *realHosts) describeStart(ctx context.Context, s *sandbox.Sandbox, h *tw
 		f.Help = "Find out who has masked it, and unmask it: systemctl unmask " + service
 		return f, true, nil
 	}
-	cause, err := systemd.LastFailure(ctx, host, unit)
+	cause, err := etcdunit.LastFailure(ctx, host, unit)
 	if err != nil {
 		return f, false, err
 	}

@@ -21,9 +21,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/hcl"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/snapshot"
 	"github.com/etcdplay/etcdplay/tasks/keyspace"
-	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // beginWithSnapshot has the members of new sandboxes begin with the data of the snapshot that

@@ -1,7 +1,7 @@
 package rehearsecmd
 
 import (
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
+	"github.com/etcdplay/etcdplay/cmd/internal/rehearsal"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 

@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/bugreport"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/bugreport"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/command/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/reenact"
+	"github.com/etcdplay/etcdplay/cmd/internal/rehearsal"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/reenact"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/cmd/internal/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -23,7 +23,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/file"
+	"github.com/etcdplay/etcdplay/tasks/export/snapshot"
 )
 
 type purgeFlags struct {
@@ -211,12 +211,12 @@ func purgeFromHosts(ctx context.Context, ui *console.Console, op *operation.Bind
 // newSearch lets package retention search the hosts of a cluster.
 func newSearch(op *operation.Binding) *retention.Search {
 	return &retention.Search{
-		ListNamed: func(ctx context.Context, name string) (map[string][]file.NamedAfterData, error) {
+		ListNamed: func(ctx context.Context, name string) (map[string][]snapshot.NamedAfterData, error) {
 			host, err := connectorOf(op)(ctx, name)
 			if err != nil {
 				return nil, err
 			}
-			return file.ListNamedAfterData(ctx, host, op.Program.Cluster.On(name))
+			return snapshot.ListNamedAfterData(ctx, host, op.Program.Cluster.On(name))
 		},
 		ListStaged: func(ctx context.Context, id string) (map[string][]string, error) {
 			return runs.ListStaged(ctx, op.Program, op.Env(), id)
@@ -243,7 +243,7 @@ func checkUnused(ctx context.Context, op *operation.Binding, l *retention.Leftov
 	if err != nil {
 		return err
 	}
-	why, err := file.FindUse(ctx, host, op.Program.Cluster.On(l.Host), l.Path)
+	why, err := snapshot.FindUse(ctx, host, op.Program.Cluster.On(l.Host), l.Path)
 	if why != "" {
 		return exit.Refusef("%s on %s is not old data any more: %s", l.Path, l.Host, why)
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/page"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/page"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/backup"
 )
 
 func TestNoticesAboveTheLimitWait(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/schedule"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/export/backup"
 )
 
 // This file has what a recorder does only as the service of etcdplay schedule. Its notes are in the service's runtime

@@ -8,7 +8,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/schedule"
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 

@@ -16,13 +16,12 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/tasks/certs"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/export/etcd"
 )
 
 // certificateTrialTime limits the request with which a new certificate is tried.
@@ -36,7 +35,7 @@ func issueCertificate(ctx context.Context, ui *console.Console, op *operation.Bi
 		return nil
 	}
 	// etcd takes the common name for the name of a user. No user has this one, so the certificate grants no role.
-	chain, key, err := certs.IssueClient(*source, "etcdplay-timer-"+strings.ToLower(rand.Text()))
+	chain, key, err := etcd.IssueClient(*source, "etcdplay-timer-"+strings.ToLower(rand.Text()))
 	if err == nil {
 		text := string(chain.Encode()) + string(signing.EncodeKey(key))
 		if err = tryCertificate(ctx, op, source.CAFile, text); err == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -20,7 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/export/etcd"
 )
 
 // checkScheduledInputs refuses values that would not be there at night, or that everybody on the
@@ -85,7 +85,7 @@ func arrangeCertificate(ctx context.Context, host conn.Reader, c engine.Cluster,
 	}
 	if !logsInToMembers(c, *t) {
 		isMember := slices.Contains(c.Members, t.Host)
-		found, err := clientcert.Find(ctx, host, c)
+		found, err := etcd.FindClientCertificate(ctx, host, c)
 		switch {
 		case err == nil && (isMember || c.TLS.Host != engine.TLSFiles{}):
 			t.OwnTLS = job.UseHostFiles(found.Files)

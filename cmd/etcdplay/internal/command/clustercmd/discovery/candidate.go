@@ -12,8 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/export/etcd"
 )
 
 // candidate is the cluster whose data a host has.
@@ -51,7 +50,7 @@ func (d *Cluster) readCandidate(ctx context.Context, spec engine.HostSpec, i eng
 		endpoints := listEndpointsToTry(i)
 		for _, found := range etcd.ListInstances(ctx, d.lookAt(spec, i, endpoints), endpoints) {
 			c.id, c.keys, c.notListed = found.ID, found.Keys, nil
-			c.members = lists.Map(found.Members, func(m memberlist.Member) engine.MemberSpec {
+			c.members = lists.Map(found.Members, func(m etcd.Member) engine.MemberSpec {
 				return engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
 			})
 			if found.Keys >= 0 {

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/internal/hosts"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
@@ -25,8 +25,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks/clientcert"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/export/etcd"
 )
 
 // Cluster is what was found from the first host, the one whose address was given.
@@ -44,12 +43,12 @@ type Cluster struct {
 
 	address      Address
 	first        engine.HostSpec
-	installation engine.Installation   // of the first host
-	there        []engine.Installation // all on the first host
-	isSilent     bool                  // the etcd of the first host has not answered
-	ambiguity    error                 // why none of these could be chosen, unless they are members of one cluster
-	noMembers    error                 // why the first host shows no members; another host may
-	certificate  clientcert.Found      // of the first host, if Draft.TLS is on the hosts
+	installation engine.Installation    // of the first host
+	there        []engine.Installation  // all on the first host
+	isSilent     bool                   // the etcd of the first host has not answered
+	ambiguity    error                  // why none of these could be chosen, unless they are members of one cluster
+	noMembers    error                  // why the first host shows no members; another host may
+	certificate  etcd.ClientCertificate // of the first host, if Draft.TLS is on the hosts
 	patience     Patience
 }
 
@@ -140,7 +139,7 @@ func (d *Cluster) readFirst(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if d.certificate, err = clientcert.Find(ctx, host, engine.Cluster{Unit: d.installation.Unit}); err != nil {
+	if d.certificate, err = etcd.FindClientCertificate(ctx, host, engine.Cluster{Unit: d.installation.Unit}); err != nil {
 		return engine.Tag(fmt.Errorf("no client certificate was found on %s: %w. Pass one with --cacert, --cert and --key", d.address.Host, err), conn.ErrRefused)
 	}
 	if d.TLS.OnHosts = d.certificate.Files != (engine.TLSFiles{}); !d.certificate.Automatic {

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/locality"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/export/etcd"
 )
 
 // nextRouteAfter is how long a route to a host may take before the next one is tried as well.
@@ -26,7 +26,7 @@ type observation struct {
 	way         engine.HostSpec // zero for the first host
 	route       inventory.Route
 	found       engine.Installation
-	certificate clientcert.Found
+	certificate etcd.ClientCertificate
 	err         error
 	isFirst     bool // the host is the first one
 }
@@ -173,7 +173,7 @@ func (d *Cluster) readHost(ctx, login context.Context, m engine.MemberSpec, way 
 		return s
 	}
 	if host, err := d.Pool.HostForPlan(ctx, way); err == nil {
-		s.certificate, _ = clientcert.Find(ctx, host, engine.Cluster{Unit: s.found.Unit}) // the other hosts stand in for it
+		s.certificate, _ = etcd.FindClientCertificate(ctx, host, engine.Cluster{Unit: s.found.Unit}) // the other hosts stand in for it
 	}
 	return s
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check"
-	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // site returns the facts of hosts a to h. Each letter of live has a member with etcd 3.6.5, and each of listed is in the inventory.
@@ -79,7 +79,7 @@ func TestCompare(t *testing.T) {
 	wasVoter := func(f *Facts) { f.Notes = []runs.Note{{RunID: "own", Voters: []string{"a", "e"}, End: "ok"}} }
 	ahead := func(f *Facts) { f.Report.Cluster.Members[0].Version = "3.7.1" }
 	awaitRestart := func(f *Facts) {
-		f.Report.Unapplied, f.Report.Hosts[0].Next = map[string][]check.Unapplied{"a": nil}, &configure.NextStart{Settings: []string{"x"}}
+		f.Report.Unapplied, f.Report.Hosts[0].Next = map[string][]check.Unapplied{"a": nil}, &etcdunit.NextStart{Settings: []string{"x"}}
 	}
 	addURL := func(f *Facts) {
 		f.Hosts[0].Member.ClientURLs, f.Report.Cluster.Members[0].ClientURLs = []string{"http://a:1", "http://a:2"}, []string{"http://a:1"}

@@ -11,7 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
-	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // compareSettings leaves out the hosts that are about to join or to leave.
@@ -49,7 +49,7 @@ func (f Facts) listChanges(host string) (changes []string) {
 	for _, u := range unapplied {
 		changes = append(changes, fmt.Sprintf("%s: %s → %s", u.Flag, quoteSetting(u.Actual), quoteSetting(u.Wanted)))
 	}
-	for _, flag := range cmp.Or(f.host(host).Next, &configure.NextStart{}).Settings {
+	for _, flag := range cmp.Or(f.host(host).Next, &etcdunit.NextStart{}).Settings {
 		_, isStated := f.spec(host).Settings[flag]
 		if isStated && !slices.ContainsFunc(unapplied, func(u check.Unapplied) bool { return u.Flag == flag }) {
 			changes = append(changes, flag+": written, but not in use before a restart")

@@ -1,0 +1,78 @@
+//go:build !companion
+
+package memberdata
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+)
+
+// CountLaterWrites returns how many writes of clients a member has after a position, at most. It counts as ReadUsage
+// does, and takes each entry that the WAL lacks for a write. etcd may be running.
+func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRequest) (int64, error) {
+	segments, err := listSegments(root.Path(q.WALDir))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, wal.ErrFileNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	newest, err := os.Stat(segments[len(segments)-1].path)
+	if err != nil {
+		return 0, err
+	}
+	if q.Within > 0 && time.Since(newest.ModTime()) > q.Within {
+		return 0, nil
+	}
+	w, err := openSegments(segments)
+	if err != nil {
+		return 0, err
+	}
+	defer w.close()
+	var later Usage
+	var covered oldcluster.Position
+	var last uint64 // the index up to which entries are covered or counted
+	skipTo := func(index uint64) {
+		later.Writes += int64(max(index, last) - last)
+		last = max(index, last)
+	}
+	err = w.walk(wal.NewDecoder(w.rewind()...), func(r *walpb.Record) error {
+		switch r.GetType() {
+		case wal.MetadataType:
+			_, cluster := rawformat.ParseOwner(r.Data)
+			covered = q.After[cluster]
+			last = max(last, covered.Index)
+		case wal.SnapshotType:
+			var s walpb.Snapshot
+			if err := proto.Unmarshal(r.Data, &s); err != nil {
+				return err
+			}
+			skipTo(s.GetIndex())
+		case wal.EntryType:
+			var e raftpb.Entry
+			if err := proto.Unmarshal(r.Data, &e); err != nil {
+				return err
+			}
+			skipTo(e.GetIndex() - 1)
+			last = max(last, e.GetIndex())
+			isLater := e.GetIndex() > covered.Index || e.GetTerm() > covered.Term
+			if isLater && e.GetType() == raftpb.EntryNormal {
+				later.count(e.GetData())
+			}
+		}
+		return nil
+	})
+	return later.Writes, err
+}

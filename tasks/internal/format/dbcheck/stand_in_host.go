@@ -1,0 +1,97 @@
+//go:build !companion
+
+package dbcheck
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"github.com/etcdplay/etcdplay/engine/onhost"
+)
+
+// etcd's restore copies a whole database in order to change a few entries. So it is given a stand-in that has only
+// those, and the database takes over the result. No code here needs to know what a restore writes.
+
+// restoredBuckets are the buckets that a restore changes, apart from the revision that it may add to the keys.
+var restoredBuckets = [][]byte{schema.Meta.Name(), schema.Members.Name(), schema.MembersRemoved.Name(), schema.Cluster.Name()}
+
+// MakeStandIn returns a small database with the restoredBuckets and the last revision of a snapshot that is intact.
+// It is a file without a name in the directory temp.
+func MakeStandIn(snapshot, temp string) (s Snapshot, err error) {
+	f, err := os.CreateTemp(temp, ".etcdplay-stand-in-")
+	if err != nil {
+		return s, err
+	}
+	s = Snapshot{File: f, Path: fmt.Sprintf("/dev/fd/%d", f.Fd())}
+	if err = os.Remove(f.Name()); err == nil {
+		err = TakeOver(s.Path, snapshot)
+	}
+	if err != nil {
+		s.Close()
+	}
+	return s, err
+}
+
+// TakeOver gives a database the restoredBuckets and the last revision of another one, in one transaction.
+// Doing that twice is harmless.
+func TakeOver(database, from string) (err error) {
+	source, err := bbolt.Open(from, 0o400, &bbolt.Options{ReadOnly: true})
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	// These are etcd's options. Without a stored freelist, opening reads every page.
+	target, err := bbolt.Open(database, 0o600, &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, MmapFlags: onhost.MapAll})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, target.Close()) }()
+	return source.View(func(read *bbolt.Tx) error {
+		return target.Update(func(write *bbolt.Tx) error {
+			for _, name := range restoredBuckets {
+				if err := replaceBucket(write, read, name); err != nil {
+					return err
+				}
+			}
+			return copyLastRevision(write, read)
+		})
+	})
+}
+
+func replaceBucket(write, read *bbolt.Tx, name []byte) error {
+	from := read.Bucket(name)
+	if from == nil {
+		return nil
+	}
+	if write.Bucket(name) != nil {
+		if err := write.DeleteBucket(name); err != nil {
+			return err
+		}
+	}
+	to, err := write.CreateBucket(name)
+	if err != nil {
+		return err
+	}
+	return from.ForEach(to.Put)
+}
+
+func copyLastRevision(write, read *bbolt.Tx) error {
+	from := read.Bucket(schema.Key.Name())
+	if from == nil {
+		return Refuse(CodeFormat, "the snapshot is a database, but not an etcd database")
+	}
+	to, err := write.CreateBucketIfNotExists(schema.Key.Name())
+	if err != nil {
+		return err
+	}
+	revision, value := from.Cursor().Last()
+	if have, _ := to.Cursor().Last(); revision == nil || bytes.Equal(have, revision) {
+		return nil
+	}
+	return to.Put(revision, value)
+}
