@@ -41,7 +41,7 @@ var (
 	// Settings is any other short text, such as credentials for S3, or the template of a notice.
 	Settings = Kind{name: "a settings file", limit: 1 << 20, clean: Text}
 	// List has a line for each of many things, such as host keys, signers, checksums or metrics.
-	List = Kind{name: "a list of keys, checksums or metrics", limit: 64 << 20, clean: listText}
+	List = Kind{name: "a list of keys, checksums or metrics", limit: 64 << 20, clean: Text}
 	// SSHConfig is returned as it is, because ssh reads the same file.
 	SSHConfig = Kind{name: "an SSH configuration", limit: 16 << 20, clean: func(raw []byte) []byte { return raw }}
 )

@@ -30,7 +30,7 @@ func TestForms(t *testing.T) {
 	}{
 		{Settings, "\uFEFF a \r\nb\r\n", " a \nb\n"},
 		{Settings, "a\rb\r", "a\nb\n"},
-		{Settings, "a\rb\n", "a\nb\n"},
+		{Settings, "a\rb\n", "a\rb\n"},
 		{Settings, wide("\uFEFFa", binary.LittleEndian), "a"}, // iconv keeps the mark of UTF-8
 		{Settings, "\xff", "\xff"},
 		{List, "a\rb\r", "a\nb\n"},

@@ -2,7 +2,6 @@ package input
 
 import (
 	"bytes"
-	"strings"
 	"unicode"
 
 	encoding "golang.org/x/text/encoding/unicode"
@@ -24,19 +23,14 @@ func fromUTF16(raw []byte) []byte {
 	return text
 }
 
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-
-// Text is Decode with \n at the end of each line.
-func Text(raw []byte) []byte { return []byte(lineEnds.Replace(string(Decode(raw)))) }
-
-// listText is Text for files that say whom to trust. OpenSSH ends their lines only at \n. So a \r within such a line stays,
-// or the rest of a comment could become a trusted key.
-func listText(raw []byte) []byte {
-	text := Decode(raw)
+// Text is Decode with \n at the end of each line. A \r alone ends lines only in a file that has no \n. Otherwise the rest of
+// a comment could become a task, or a trusted key.
+func Text(raw []byte) []byte {
+	text, lineEnd := Decode(raw), "\r"
 	if bytes.Contains(text, []byte("\n")) {
-		return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+		lineEnd = "\r\n"
 	}
-	return Text(text)
+	return bytes.ReplaceAll(text, []byte(lineEnd), []byte("\n"))
 }
 
 // TrimLines is Text without spaces around the lines, which copies from YAML or mail have, and without
