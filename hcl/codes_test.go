@@ -40,7 +40,7 @@ func TestCodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, line := range strings.Split(strings.TrimSpace(string(src)), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(string(src)), "\n") {
 			var r diag.Record
 			if err := json.Unmarshal([]byte(line), &r); err != nil {
 				t.Fatalf("%s: %v", f, err)

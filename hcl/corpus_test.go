@@ -59,7 +59,7 @@ func loadAndBind(t testing.TB, dir, name string) (engine.Diagnostics, map[string
 	}
 	var v hcl.Values
 	if _, words, ok := strings.Cut(string(src), "\n# bind:"); ok {
-		for _, w := range strings.Fields(words) {
+		for w := range strings.FieldsSeq(words) {
 			kind, value, _ := strings.Cut(w, ":")
 			switch kind {
 			case "var":

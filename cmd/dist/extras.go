@@ -72,20 +72,20 @@ var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|copyright)
 // collectLicences returns this project's licence, and those of every module that is linked
 // into the program. A module without one is an error: it must not be published.
 func collectLicences() ([]file, error) {
-	out := ""
+	var out strings.Builder
 	for _, system := range []string{"linux", "darwin"} {
 		more, err := output("env", "GOOS="+system, "go", "list", "-deps", "-json=Module", "./cmd/etcdplay", "./cmd/etcdplay-fleet")
 		if err != nil {
 			return nil, err
 		}
-		out += more
+		out.WriteString(more)
 	}
 	type mod struct {
 		Path, Version, Dir string
 		Main               bool
 	}
 	modules := map[string]mod{}
-	for dec := json.NewDecoder(strings.NewReader(out)); dec.More(); {
+	for dec := json.NewDecoder(strings.NewReader(out.String())); dec.More(); {
 		var p struct{ Module *mod }
 		if err := dec.Decode(&p); err != nil {
 			return nil, err

@@ -197,7 +197,7 @@ func TestNoteOnFullDisks(t *testing.T) {
 	for full, notes := range map[string]string{"a": "bob ok; ada taken over by bob", "a b": "ada unfinished"} {
 		m := newTeam(t)
 		m.ada.leaveOpen(m.ada.job("job"))
-		for _, host := range strings.Fields(full) {
+		for host := range strings.FieldsSeq(full) {
 			m.hosts[host].isFull = true
 		}
 		wantCode(t, m.takeOver(m.bob.job("repair")), ExitOK)

@@ -93,7 +93,7 @@ func TestPanicInEachCall(t *testing.T) {
 		if width > 1 {
 			continue // parallel rounds make their calls in no fixed order, so the count may skip a function
 		}
-		for _, function := range strings.Fields("Check Observe Plan Loses Guard Apply Verify Advance") {
+		for function := range strings.FieldsSeq("Check Observe Plan Loses Guard Apply Verify Advance") {
 			if !slices.Contains(seen, function) {
 				t.Errorf("%s has not panicked in a run", function)
 			}

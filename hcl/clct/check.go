@@ -71,7 +71,7 @@ func (k *checker) checkInitialCluster() {
 	}
 	byName, owner := map[string][]string{}, map[string]string{}
 	var names []string
-	for _, part := range strings.Split(initial, ",") {
+	for part := range strings.SplitSeq(initial, ",") {
 		if part == "" {
 			continue // as etcd does
 		}

@@ -27,7 +27,7 @@ type key struct {
 // CoreOS has no release after 3.3.
 func keysOfRelease(release string) []key {
 	var list []key
-	for _, word := range strings.Fields(map[string]string{
+	for word := range strings.FieldsSeq(map[string]string{
 		"2.3": `
 			advertise_client_urls ca_file cert_file client_cert_auth:b cors data_dir debug:b discovery discovery_fallback
 			discovery_srv discovery_proxy election_timeout:i enable_pprof:b force_new_cluster:b heartbeat_interval:i

@@ -64,9 +64,9 @@ func writeFinding(b *bytes.Buffer, d engine.Diagnostic, sources map[string][]byt
 		}
 	}
 	if d.Detail != "" {
-		for _, paragraph := range strings.Split(d.Detail, "\n\n") {
+		for paragraph := range strings.SplitSeq(d.Detail, "\n\n") {
 			b.WriteString("\n")
-			for _, line := range strings.Split(paragraph, "\n") {
+			for line := range strings.SplitSeq(paragraph, "\n") {
 				for _, l := range wrapLine(Clean(line), max(o.Width-2, 20)) {
 					fmt.Fprintf(b, "  %s\n", strings.TrimRight(l, " "))
 				}

@@ -362,16 +362,16 @@ func isHost(ty cty.Type) bool { return ty.IsObjectType() && ty.Equals(HostType) 
 // PathText returns a path into a value as it is written after the name of the
 // value: .member.peer_urls[0].
 func PathText(path cty.Path) string {
-	text := ""
+	var text strings.Builder
 	for _, s := range path {
 		switch s := s.(type) {
 		case cty.GetAttrStep:
-			text += attributeText(s.Name)
+			text.WriteString(attributeText(s.Name))
 		case cty.IndexStep:
-			text += indexText(s.Key)
+			text.WriteString(indexText(s.Key))
 		}
 	}
-	return text
+	return text.String()
 }
 
 func attributeText(name string) string {

@@ -40,11 +40,12 @@ func headerRangeOf(b *hclsyntax.Block) hcl.Range {
 }
 
 func placeOf(b *hclsyntax.Block) diag.Place {
-	in := b.Type
+	var in strings.Builder
+	in.WriteString(b.Type)
 	for _, l := range b.Labels {
-		in += fmt.Sprintf(" %q", l)
+		in.WriteString(fmt.Sprintf(" %q", l))
 	}
-	return diag.Place{In: in}
+	return diag.Place{In: in.String()}
 }
 
 // stringOr returns a string argument, or def if the argument is missing or

@@ -200,8 +200,8 @@ func forgetRanges(v reflect.Value) {
 			v.SetZero()
 			return
 		}
-		for i := range v.NumField() {
-			forgetRanges(v.Field(i))
+		for _, field := range v.Fields() {
+			forgetRanges(field)
 		}
 	}
 }

@@ -71,16 +71,17 @@ func (d Draft) Hosts() ([]engine.HostSpec, error) {
 
 // load returns the inventory as far as the cluster itself shows it.
 func (d Draft) load() (*Inventory, error) {
-	src := d.header() + fmt.Sprintf("cluster %s {\n members = %s\n", diag.Quote(d.Name), quoteList(d.hostNames())) + d.client() + "}\n"
+	var src strings.Builder
+	src.WriteString(d.header() + fmt.Sprintf("cluster %s {\n members = %s\n", diag.Quote(d.Name), quoteList(d.hostNames())) + d.client() + "}\n")
 	hosts := d.memberHosts()
 	for _, h := range hosts {
-		src += d.describeRoute(h)
+		src.WriteString(d.describeRoute(h))
 		if d.sharesMachine(h, hosts) {
-			src += "member {\npeer_urls = " + quoteList(h.Member.PeerURLs) + "\n}\n"
+			src.WriteString("member {\npeer_urls = " + quoteList(h.Member.PeerURLs) + "\n}\n")
 		}
-		src += "}\n"
+		src.WriteString("}\n")
 	}
-	inv, found := Load("inventory.hcl", []byte(src))
+	inv, found := Load("inventory.hcl", []byte(src.String()))
 	if found.HasErrors() {
 		return nil, fmt.Errorf("cannot write an inventory for this cluster: %s", found.Error())
 	}

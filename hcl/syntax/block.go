@@ -172,11 +172,12 @@ func (b *block) requireLabels(what ...string) ([]string, bool) {
 	if len(b.Labels) == len(what) {
 		return b.Labels, true
 	}
-	form := b.Type
+	var form strings.Builder
+	form.WriteString(b.Type)
 	for _, w := range what {
-		form += fmt.Sprintf(" %q", w)
+		form.WriteString(fmt.Sprintf(" %q", w))
 	}
-	b.d.add(diag.New(diag.BlockLabels, "Wrong labels", headerRange(b.Block), b.place, "Write %s { … }.", form))
+	b.d.add(diag.New(diag.BlockLabels, "Wrong labels", headerRange(b.Block), b.place, "Write %s { … }.", form.String()))
 	return nil, false
 }
 

@@ -132,16 +132,17 @@ func (r *resolver) insertAddedPhases() {
 }
 
 func (r *resolver) addedPhase(ph *Phase) string {
-	text := commentLine("added at %s", fileAndLine(ph.Range)) + "phase " + diag.Quote(ph.Name) + " {\n"
+	var text strings.Builder
+	text.WriteString(commentLine("added at %s", fileAndLine(ph.Range)) + "phase " + diag.Quote(ph.Name) + " {\n")
 	if ph.Description != "" {
-		text += "description = " + diag.Quote(ph.Description) + "\n"
+		text.WriteString("description = " + diag.Quote(ph.Description) + "\n")
 	}
 	for _, x := range []*Expr{ph.When, ph.Hosts} {
 		if x != nil {
-			text += x.Name + " = " + r.expressionText(x) + "\n"
+			text.WriteString(x.Name + " = " + r.expressionText(x) + "\n")
 		}
 	}
-	return text + r.addedTasks(ph.Tasks) + r.addedPart("rescue", ph.Rescue) + r.addedPart("always", ph.Always) + "}"
+	return text.String() + r.addedTasks(ph.Tasks) + r.addedPart("rescue", ph.Rescue) + r.addedPart("always", ph.Always) + "}"
 }
 
 func (r *resolver) addedTasks(tasks []*Task) (text string) {

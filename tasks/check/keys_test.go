@@ -54,7 +54,7 @@ func TestDamagedSideIsNotOffered(t *testing.T) {
 	} {
 		f := withData(3)
 		f.Cluster.Members[1].Lacks = 4
-		f.KeyComparisons = []facts.KeyComparison{{Suspect: "2", Kept: "1", Difference: keydiff.Difference{OnlySuspect: key, OnlyKept: key}}}
+		f.KeyComparisons = []facts.KeyComparison{{Suspect: "2", Kept: "1", OnlySuspect: key, OnlyKept: key}}
 		f.Data = &examine.Comparison{Revision: 50, Damage: map[string]string{damaged: "page 7 is empty"}}
 		found := judge(f.Facts).Findings[0]
 		if !strings.Contains(found.Cause, "The database is damaged on") {

@@ -151,10 +151,11 @@ func (h *modelHistory) listServed() []uint32 {
 func (h *modelHistory) backUp() {
 	writes, taken := h.listServed(), h.tick()
 	name := fmt.Sprint("backup", len(h.backups))
-	h.backups = append(h.backups, modelBackup{writes: writes, Source: sources.Source{
-		Kind: sources.Backup, Name: name, Title: name, ClusterID: "c1", Begin: taken, End: taken,
+	h.backups = append(h.backups, modelBackup{
+		writes: writes,
+		Kind:   sources.Backup, Name: name, Title: name, ClusterID: "c1", Begin: taken, End: taken,
 		Revision: revisionOf(writes), Playbook: "restore-v3", Vars: []string{"snapshot=" + name},
-	}})
+	})
 }
 
 // revert starts a quorum on an earlier image: a rollback, or the return to a history that a rollback has left. A member

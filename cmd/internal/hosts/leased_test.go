@@ -18,8 +18,8 @@ func TestLeasedRefuses(t *testing.T) {
 	refuses := func(of reflect.Type, with any, leaveOut ...reflect.Type) {
 		seen := 0
 	methods:
-		for i := range of.NumMethod() {
-			name := of.Method(i).Name
+		for method := range of.Methods() {
+			name := method.Name
 			for _, other := range leaveOut {
 				if _, found := other.MethodByName(name); found {
 					continue methods

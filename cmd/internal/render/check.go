@@ -75,15 +75,16 @@ func (p Paint) finding(f check.Finding, width int) string {
 	if f.Level > check.Note {
 		label = strings.ToUpper(label)
 	}
-	text := p.colourByLevel(f.Level, fmt.Sprintf("%-*s", len(checkMargin), label)) + wrap(findingText(f)) + "\n"
+	var text strings.Builder
+	text.WriteString(p.colourByLevel(f.Level, fmt.Sprintf("%-*s", len(checkMargin), label)) + wrap(findingText(f)) + "\n")
 	for _, clue := range f.Clues {
-		text += checkMargin + wrap(clue) + "\n"
+		text.WriteString(checkMargin + wrap(clue) + "\n")
 	}
 	if f.Cure != "" {
-		text += checkMargin + wrap(f.Cure) + "\n"
+		text.WriteString(checkMargin + wrap(f.Cure) + "\n")
 	}
 	for _, command := range f.Commands {
-		text += checkMargin + "  " + p.cyan(command) + "\n"
+		text.WriteString(checkMargin + "  " + p.cyan(command) + "\n")
 	}
 	for i, r := range f.Remedies {
 		if !slices.Contains(f.Commands, r.Command) {
@@ -93,16 +94,16 @@ func (p Paint) finding(f check.Finding, width int) string {
 			} else if i == 0 || r.Waits {
 				intro = "Then:"
 			}
-			text += checkMargin + intro + "\n" + checkMargin + "  " + p.cyan(r.Command) + "\n"
+			text.WriteString(checkMargin + intro + "\n" + checkMargin + "  " + p.cyan(r.Command) + "\n")
 		}
-		text += checkMargin + p.faint(wrap(r.Cost)) + "\n"
+		text.WriteString(checkMargin + p.faint(wrap(r.Cost)) + "\n")
 	}
 	if p.Verbose {
 		for _, reason := range f.Reasons {
-			text += checkMargin + p.faint(wrap(reason)) + "\n"
+			text.WriteString(checkMargin + p.faint(wrap(reason)) + "\n")
 		}
 	}
-	return text
+	return text.String()
 }
 
 // findingText says in one sentence what is wrong with which member.

@@ -27,15 +27,16 @@ func (p Paint) speedTable(s check.Speed, width int) string {
 		}
 		rows = append(rows, row)
 	}
-	text := p.fitColumns(rows)
+	var text strings.Builder
+	text.WriteString(p.fitColumns(rows))
 	if p.Verbose {
 		for _, detail := range s.Details {
-			text += "\n" + strings.ReplaceAll(wrapToScreen(detail, width, 2), "\n", "\n  ") + "\n"
+			text.WriteString("\n" + strings.ReplaceAll(wrapToScreen(detail, width, 2), "\n", "\n  ") + "\n")
 		}
 	} else if len(s.Details) > 0 {
-		text += p.faint("Requests, clients and other processes are shown with --verbose.") + "\n"
+		text.WriteString(p.faint("Requests, clients and other processes are shown with --verbose.") + "\n")
 	}
-	return text
+	return text.String()
 }
 
 // figureRecord is one figure in a record of type speed.

@@ -214,13 +214,13 @@ func alignRows(rows [][]string) (lines []string) {
 		}
 	}
 	for _, row := range rows {
-		line := ""
+		var line strings.Builder
 		for i, cell := range row {
 			if widths[i] > 0 {
-				line += "  " + cell + strings.Repeat(" ", widths[i]-ansi.StringWidth(cell))
+				line.WriteString("  " + cell + strings.Repeat(" ", widths[i]-ansi.StringWidth(cell)))
 			}
 		}
-		lines = append(lines, strings.TrimRight(line, " "))
+		lines = append(lines, strings.TrimRight(line.String(), " "))
 	}
 	return lines
 }

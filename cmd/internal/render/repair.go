@@ -118,11 +118,12 @@ func (e RepairEnd) describeSpentAdvice() string {
 
 // RepairEnd returns the last sentence of a repair.
 func (p Paint) RepairEnd(e RepairEnd, width int) string {
-	text := "\n"
+	var text strings.Builder
+	text.WriteString("\n")
 	for line := range strings.SplitSeq(wrapToScreen(e.describe(), width, 0), "\n") {
-		text += p.bold(line) + "\n"
+		text.WriteString(p.bold(line) + "\n")
 	}
-	return text
+	return text.String()
 }
 
 // Record returns the record of type repair_end.

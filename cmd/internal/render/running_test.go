@@ -109,7 +109,7 @@ func TestRunOnATerminal(t *testing.T) {
 			t.Errorf("live line never showed %q:\n%q", want, stderr)
 		}
 	}
-	for _, part := range strings.Split(stderr, "\r\x1b[2K") {
+	for part := range strings.SplitSeq(stderr, "\r\x1b[2K") {
 		line, _, _ := strings.Cut(part, "\n")
 		if len([]rune(line)) > 89 && strings.Contains(line, "task.start  on") {
 			t.Errorf("live line is as wide as the terminal: %q", line)

@@ -133,7 +133,7 @@ func testCancel(t *testing.T, f Fixture) {
 	if !errors.Is(err, context.Canceled) || !errors.Is(err, conn.ErrOutcomeUnknown) {
 		t.Errorf("got %v, want an error that is both context.Canceled and ErrOutcomeUnknown", err)
 	}
-	for _, pid := range strings.Fields(pids) {
+	for pid := range strings.FieldsSeq(pids) {
 		eventually(t, "killed: process "+pid, func() bool {
 			// A zombie that waits for whoever should fetch it is dead enough.
 			return f.runScript(t, `read -r _ _ state _ 2>/dev/null </proc/$1/stat && [ "$state" != Z ] && echo alive; true`, pid) == ""

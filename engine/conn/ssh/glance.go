@@ -20,7 +20,8 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 	mark := newMark()
 	var contents, folders, stats []*conn.Glance
 	var dirs, paths []string
-	script := "glances=1\n"
+	var script strings.Builder
+	script.WriteString("glances=1\n")
 	for _, g := range all {
 		if err := files.CheckPath(g.Path); err != nil {
 			g.Err = h.wrapError(readOp(g), g.Path, err)
@@ -30,7 +31,7 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 		case conn.ReadDir:
 			dirs, folders = append(dirs, g.Path), append(folders, g)
 		case conn.ReadFile:
-			script += "glance " + mark + " " + quote("content", g.Path, strconv.Itoa(conn.MaxFile)) + "\n"
+			script.WriteString("glance " + mark + " " + quote("content", g.Path, strconv.Itoa(conn.MaxFile)) + "\n")
 			contents = append(contents, g)
 		default:
 			dir, name := splitPath(g.Path)
@@ -42,7 +43,7 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 		return
 	}
 	words := slices.Concat([]string{mark, strconv.Itoa(len(folders)), strconv.Itoa(len(stats))}, dirs, paths)
-	a, err := h.runReadOnly(ctx, script+"looks "+quote(words...)+"\nmounts\n", maxListing)
+	a, err := h.runReadOnly(ctx, script.String()+"looks "+quote(words...)+"\nmounts\n", maxListing)
 	if err == nil && a.truncated {
 		// The limit is for all of them together. Each one alone may be within its own.
 		for _, g := range asked {

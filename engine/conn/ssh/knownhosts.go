@@ -83,7 +83,7 @@ func parseEntry(line []byte) (e knownHostsEntry, err error) {
 	if len(fields) < 3 {
 		return e, errors.New("a line needs a host, a key type and a key")
 	}
-	for _, p := range strings.Split(fields[0], ",") {
+	for p := range strings.SplitSeq(fields[0], ",") {
 		if err := checkPattern(p); err != nil {
 			return e, err
 		}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -114,11 +115,12 @@ func (k *Keeper) Leave(ctx context.Context, takesOver []string) {
 	if ctx.Err() != nil || errors.Is(err, conn.ErrUnsupported) {
 		return
 	}
-	detail := "No host could store the note about this run: " + prose.OneLine(err.Error()) + ". The run continues, but other machines will not know of it."
+	var detail strings.Builder
+	detail.WriteString("No host could store the note about this run: " + prose.OneLine(err.Error()) + ". The run continues, but other machines will not know of it.")
 	for _, id := range takesOver {
-		detail += " Tell the operator of run " + id + " neither to resume nor to abort that run."
+		detail.WriteString(" Tell the operator of run " + id + " neither to resume nor to abort that run.")
 	}
-	k.run.Warn(engine.Diagnostic{Severity: engine.Warning, Summary: "Run note not written", Detail: detail})
+	k.run.Warn(engine.Diagnostic{Severity: engine.Warning, Summary: "Run note not written", Detail: detail.String()})
 }
 
 // listMissedEnds returns the ends of the runs that the state directory has as closed, and the hosts as unfinished. A run

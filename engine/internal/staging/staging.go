@@ -132,7 +132,7 @@ func (r Run) findOnHost(ctx context.Context, host string, changes []*change) ([]
 				return nil, fmt.Errorf("the task type %s names %q as a staged copy, which is not an absolute path in its shortest form", c.Type, s.Path)
 			}
 			if !slices.ContainsFunc(candidates, func(other Copy) bool { return other.Path == s.Path }) {
-				begun := Copy{StagedCopy: engine.StagedCopy{Path: s.Path + removalEnding(l.RunID)}, Host: host, isRest: true}
+				begun := Copy{Path: s.Path + removalEnding(l.RunID), Host: host, isRest: true}
 				candidates = append(candidates, begun, Copy{StagedCopy: s, Host: host, isRest: !c.isStaging()})
 			}
 		}

@@ -43,7 +43,7 @@ type Names struct {
 // user, and stay.
 func NewNames() *Names {
 	n := &Names{kinds: map[string]Kind{}, ordinary: map[string]bool{}}
-	for _, w := range strings.Fields(vocabulary) {
+	for w := range strings.FieldsSeq(vocabulary) {
 		n.ordinary[w] = true
 	}
 	// The files are a part of the program, so none is missing.

@@ -86,24 +86,24 @@ func describeCause(e *operation.InventoryEdit) string {
 // describeRest says what was written, what the operator has to write, and why.
 func describeRest(cluster string, e *operation.InventoryEdit) (text string) {
 	var left []inventory.Correction
-	var reasons string
+	var reasons strings.Builder
 	for _, c := range e.Corrections {
 		if c.IsComputed && c.OtherFile == "" {
-			reasons += "etcdplay cannot write " + c.Path() + ", since its value is an expression.\n"
+			reasons.WriteString("etcdplay cannot write " + c.Path() + ", since its value is an expression.\n")
 		}
 		if c.IsComputed || !e.Written {
 			left = append(left, c)
 		}
 	}
 	if e.Obstacle != nil {
-		reasons += exit.Sentence(fmt.Errorf("the file cannot be changed by etcdplay: %w", e.Obstacle)) + "\n"
+		reasons.WriteString(exit.Sentence(fmt.Errorf("the file cannot be changed by etcdplay: %w", e.Obstacle)) + "\n")
 	}
 	if e.Written {
 		text = "The inventory was updated.\n"
 	}
 	text += listCorrections(cluster, e.File, left)
-	if reasons != "" {
-		text += "\n" + reasons
+	if reasons.String() != "" {
+		text += "\n" + reasons.String()
 	}
 	return text
 }

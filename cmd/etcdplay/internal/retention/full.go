@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -52,15 +53,16 @@ func ExplainFull(state, id string, cause error) error {
 	if lines, err := journal.Read(dir); len(lines) == 0 && (err == nil || errors.Is(err, os.ErrNotExist)) && !journal.InUse(dir) {
 		_ = removeFolder(dir) // it is of no use
 	}
-	text := fmt.Sprintf("The disk of the state directory %s is full. %s removes old records, if it is run by this user with the same HOME and XDG_STATE_HOME.", state, advice.Inline("purge", "--older-than", "7d"))
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("The disk of the state directory %s is full. %s removes old records, if it is run by this user with the same HOME and XDG_STATE_HOME.", state, advice.Inline("purge", "--older-than", "7d")))
 	for _, pattern := range []string{"backup/*/*/snapshot.db", "fetched/*.db"} {
 		files, _ := filepath.Glob(filepath.Join(state, pattern)) // the pattern is correct
 		for _, file := range files[:min(len(files), 3)] {
 			if info, err := os.Lstat(file); err == nil {
-				text += fmt.Sprintf("\n\n%s uses %s. It is the snapshot of a backup or restore that did not finish: move it to another disk, or delete it if you do not need it.", file, size.Format(info.Size()))
+				text.WriteString(fmt.Sprintf("\n\n%s uses %s. It is the snapshot of a backup or restore that did not finish: move it to another disk, or delete it if you do not need it.", file, size.Format(info.Size())))
 			}
 		}
 	}
 	return fmt.Errorf("%w.\n\n%s\n\nTo continue at once, set XDG_STATE_HOME to a directory on another disk. "+
-		"etcdplay finds unfinished runs there only if you copy the state directory into it", cause, text)
+		"etcdplay finds unfinished runs there only if you copy the state directory into it", cause, text.String())
 }

@@ -109,11 +109,12 @@ func (s *Site) ChooseInventory(t *Target, playbook string) (string, error) {
 	case len(all) == 0:
 		return "", err
 	case len(all) > 1:
-		hint := "Name one:"
+		var hint strings.Builder
+		hint.WriteString("Name one:")
 		for _, box := range all {
-			hint += "\n  export ETCDPLAY_INVENTORY=" + box.Inventory()
+			hint.WriteString("\n  export ETCDPLAY_INVENTORY=" + box.Inventory())
 		}
-		return "", engine.Tag(exit.Usagef(hint, "No inventory found, and %d sandboxes are up.", len(all)), ErrSandboxes)
+		return "", engine.Tag(exit.Usagef(hint.String(), "No inventory found, and %d sandboxes are up.", len(all)), ErrSandboxes)
 	}
 	s.View.Notice("sandbox", "", "Using sandbox "+all[0].Name()+" on this machine, since there is no inventory.")
 	return all[0].Inventory(), nil

@@ -240,7 +240,7 @@ func TestWarnOfSkipped(t *testing.T) {
 		}
 	}
 	usual := regexp.MustCompile(`OnCalendar=(.*)`).FindStringSubmatch(schedule.Job{}.Timer())[1]
-	for _, zone := range strings.Fields(`Europe/London Europe/Berlin Europe/Helsinki America/New_York America/Santiago America/Nuuk
+	for zone := range strings.FieldsSeq(`Europe/London Europe/Berlin Europe/Helsinki America/New_York America/Santiago America/Nuuk
 		Africa/Cairo Asia/Jerusalem Australia/Sydney Australia/Lord_Howe Pacific/Chatham Antarctica/Troll`) {
 		if got := warn(usual, zone); got != "" {
 			t.Errorf("the default in %s: %s", zone, got)

@@ -27,9 +27,10 @@ type measured struct {
 func describeMachine(ctx context.Context, s setup) (string, error) {
 	_, model, _ := strings.Cut(readText("/proc/cpuinfo"), "model name\t: ")
 	model, _, _ = strings.Cut(model, "\n")
-	text := fmt.Sprintf("%d processors (%s)", runtime.NumCPU(), model)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("%d processors (%s)", runtime.NumCPU(), model))
 	if isBusy() {
-		text += " **that were overloaded with other work**"
+		text.WriteString(" **that were overloaded with other work**")
 	}
 	for _, v := range [][]string{{s.Etcdplay, "version"}, {filepath.Join(s.Etcd, "etcd"), "--version"}, {"ssh", "-V"}} {
 		out, err := exec.CommandContext(ctx, v[0], v[1:]...).CombinedOutput()
@@ -37,9 +38,9 @@ func describeMachine(ctx context.Context, s setup) (string, error) {
 			return "", fmt.Errorf("%s: %w", v[0], err)
 		}
 		first := strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' || r == ',' })[0]
-		text += ", " + strings.Replace(first, " Version:", "", 1)
+		text.WriteString(", " + strings.Replace(first, " Version:", "", 1))
 	}
-	return text, nil
+	return text.String(), nil
 }
 
 // isBusy reports whether other work takes most of the processor time. The load average would also count work that has

@@ -69,15 +69,15 @@ func (c *cluster) isSame(ctx context.Context) error {
 		if len(c.before) == 0 {
 			c.before = now
 		}
-		d := ""
+		var d strings.Builder
 		for n := 1; n <= 3; n++ {
-			d += differences(c.before[n], now[n])
+			d.WriteString(differences(c.before[n], now[n]))
 		}
-		if d == "" {
+		if d.String() == "" {
 			return nil
 		}
 		if try == 20 {
-			return fmt.Errorf("the hosts are not as they were before the first round:\n%s", d)
+			return fmt.Errorf("the hosts are not as they were before the first round:\n%s", d.String())
 		}
 		if err := rest(ctx, 200*time.Millisecond); err != nil {
 			return err

@@ -157,17 +157,18 @@ func (d *Drill) converse(ctx context.Context, args []string, each func([]byte, *
 func (d *Drill) logRecord(r record) {
 	switch {
 	case r.Type == "finding" && r.Data.Level != "note" && r.Data.Code != "":
-		text := fmt.Sprintf("finding %s: %s", r.Data.Code, r.Message)
+		var text strings.Builder
+		text.WriteString(fmt.Sprintf("finding %s: %s", r.Data.Code, r.Message))
 		for _, clue := range r.Data.Clues {
-			text += "\n  " + clue
+			text.WriteString("\n  " + clue)
 		}
 		if r.Data.Need != "" {
-			text += fmt.Sprintf("\n  need %s on %v", r.Data.Need, r.Data.Hosts)
+			text.WriteString(fmt.Sprintf("\n  need %s on %v", r.Data.Need, r.Data.Hosts))
 		}
 		for _, remedy := range r.Data.Remedies {
-			text += fmt.Sprintf("\n  %s (manual: %t)", remedy.Command, remedy.Manual)
+			text.WriteString(fmt.Sprintf("\n  %s (manual: %t)", remedy.Command, remedy.Manual))
 		}
-		d.Logf("%s", text)
+		d.Logf("%s", text.String())
 	case r.Type == "repair_step":
 		d.Logf("step: %s", r.Data.Command)
 	case r.Failure.Cause != "":

@@ -131,7 +131,7 @@ func (s *scenario) checkPromisedMembers(text string, facts map[string]map[string
 // factsByHost splits a text such as "a and b: etcd stopped, no longer a member." into its facts.
 func factsByHost(text string) map[string]map[string]bool {
 	facts := map[string]map[string]bool{}
-	for _, sentence := range strings.Split(strings.TrimSuffix(text, "."), ". ") {
+	for sentence := range strings.SplitSeq(strings.TrimSuffix(text, "."), ". ") {
 		names, what, ok := strings.Cut(sentence, ": ")
 		if !ok {
 			continue
@@ -140,7 +140,7 @@ func factsByHost(text string) map[string]map[string]bool {
 			if facts[name] == nil {
 				facts[name] = map[string]bool{}
 			}
-			for _, fact := range strings.Split(what, ", ") {
+			for fact := range strings.SplitSeq(what, ", ") {
 				facts[name][fact] = true
 			}
 		}

@@ -37,7 +37,7 @@ type generator struct {
 
 // generate draws one or two jobs, puts up to failures checks among their tasks, and cuts them into phases.
 func generate(random *rand.Rand, control string, failures int) runbook {
-	g := &generator{Rand: random, control: control, runbook: runbook{files: map[string]string{}, voters: slices.Clone(members)}}
+	g := &generator{Rand: random, control: control, files: map[string]string{}, voters: slices.Clone(members)}
 	order := random.Perm(len(members))
 	var jobs []job
 	for i, kind := range strings.Fields(pick(random, []string{

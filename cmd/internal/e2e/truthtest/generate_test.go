@@ -3,6 +3,7 @@ package truthtest
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -251,12 +252,7 @@ func (g *generator) offer(id string, ty *engine.Type) {
 }
 
 func contains(all []string, one string) bool {
-	for _, x := range all {
-		if x == one {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(all, one)
 }
 
 // call writes a task that calls a playbook: another generated one, or one that comes with the

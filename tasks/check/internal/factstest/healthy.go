@@ -17,8 +17,9 @@ func Healthy(n int, now time.Time) facts.Facts {
 	f := facts.Facts{
 		Endpoints: []string{"https://10.0.0.1:2379"}, Now: now, ClientUntil: now.AddDate(1, 0, 0),
 		Client: engine.Cluster{Name: "prod", Unit: "etcd.service", DataDir: "/var/lib/etcd", TLS: engine.TLS{CAFile: "ca.pem", CertFile: "me.pem", KeyFile: "me-key.pem"}},
+
+		Cluster: world.Cluster{Known: true, ID: "c1", Leader: "1", Version: "3.7.0", ClientOptions: "--cacert=ca.pem"},
 	}
-	f.Cluster = world.Cluster{Known: true, ID: "c1", Leader: "1", Version: "3.7.0", ClientOptions: "--cacert=ca.pem"}
 	for i := range n {
 		name, address := string(rune('a'+i)), fmt.Sprintf("10.0.0.%d", i+1)
 		id := fmt.Sprint(i + 1)

@@ -42,10 +42,11 @@ func (w Writer) describeSeparate(p diagnose.SeparateClusters) *Text {
 	if len(p.Choices) == 0 {
 		return say(cause, "Choose the cluster to keep, and use only its endpoints. With an inventory of all hosts, clear-package gives up a cluster of one member.")
 	}
-	cure := "Choose the cluster to keep, and run only its commands: keys are not merged. A cluster that was used is given up only after a typed confirmation and a snapshot. Check again afterwards."
+	var cure strings.Builder
+	cure.WriteString("Choose the cluster to keep, and run only its commands: keys are not merged. A cluster that was used is given up only after a typed confirmation and a snapshot. Check again afterwards.")
 	for _, h := range w.InventoryHosts {
 		if world.AreDefaultURLs(h.Member.PeerURLs) {
-			cure += " " + w.adviseReachable(w.Host(h.Name))
+			cure.WriteString(" " + w.adviseReachable(w.Host(h.Name)))
 		}
 	}
 	var commands []string
@@ -53,7 +54,7 @@ func (w Writer) describeSeparate(p diagnose.SeparateClusters) *Text {
 		commands = append(commands, "# To keep the cluster "+locate(c.Kept)+":")
 		commands = append(commands, lists.Map(c.Runs, w.CommandOf)...)
 	}
-	return say(cause, cure, w.afterInit(commands...)...)
+	return say(cause, cure.String(), w.afterInit(commands...)...)
 }
 
 func (w Writer) describeSeparateData(p diagnose.SeparateData) *Text {

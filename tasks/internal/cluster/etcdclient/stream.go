@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -70,9 +71,7 @@ func newStreamRequest(ctx context.Context, endpoint, method string, message prot
 	request.Header.Set("Content-Type", "application/grpc")
 	request.Header.Set("Te", "trailers")
 	outgoing, _ := metadata.FromOutgoingContext(ctx)
-	for name, values := range outgoing {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, outgoing)
 	return request, nil
 }
 

@@ -32,7 +32,7 @@ func TestAwaitLogin(t *testing.T) {
 			var mu sync.Mutex
 			var asked string
 			var waits []time.Duration
-			for _, target := range strings.Split("aaaabbb", "") {
+			for target := range strings.SplitSeq("aaaabbb", "") {
 				all.Go(func() {
 					defer login.awaitLogin(t.Context(), target, hasToken)()
 					mu.Lock()

@@ -59,7 +59,7 @@ func TestLatency(t *testing.T) {
 	} {
 		const h = "etcd_disk_wal_fsync_duration_seconds"
 		text := "# TYPE " + h + " histogram\n"
-		for _, b := range strings.Fields(c.buckets) {
+		for b := range strings.FieldsSeq(c.buckets) {
 			end, count, _ := strings.Cut(b, ":")
 			text += h + `_bucket{le="` + end + `"} ` + count + "\n"
 		}

@@ -50,8 +50,10 @@ func NewAccount(places []Contents, now time.Time) *Account {
 }
 
 func (r Range) asSegments() segment.Range {
-	found := segment.Range{ClusterID: r.ClusterID}
-	found.Span = segment.Span{After: r.FirstRevision, Last: r.LastRevision, From: r.From, Until: r.Until}
+	found := segment.Range{
+		ClusterID: r.ClusterID,
+		Span:      segment.Span{After: r.FirstRevision, Last: r.LastRevision, From: r.From, Until: r.Until},
+	}
 	if r.Backup != "" {
 		found.Bases = []segment.Base{{Name: r.Backup}}
 	}

@@ -238,8 +238,10 @@ func (f *following) seal(ctx context.Context) error {
 	if err := f.checkLateRevisions(ctx); err != nil {
 		return errors.Join(err, errUnsealed)
 	}
-	h := segment.Header{Etcdplay: f.Version, Chain: f.stored.Chain, Number: f.stored.Part + 1}
-	h.Span = segment.Span{After: f.stored.Last, Last: f.next.Last, From: f.stored.Until, Until: f.next.Until}
+	h := segment.Header{
+		Etcdplay: f.Version, Chain: f.stored.Chain, Number: f.stored.Part + 1,
+		Span: segment.Span{After: f.stored.Last, Last: f.next.Last, From: f.stored.Until, Until: f.next.Until},
+	}
 	f.next.Part = h.Number
 	compressed, parts := f.part.Finish(), map[string][]byte{}
 	for _, d := range f.Destinations {

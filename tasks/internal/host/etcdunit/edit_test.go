@@ -166,7 +166,7 @@ func TestEdits(t *testing.T) {
 			if err != nil || conf.Unclear() != "" {
 				t.Fatal(err, conf.Unclear())
 			}
-			for _, set := range strings.Fields(c.set) {
+			for set := range strings.FieldsSeq(c.set) {
 				flag, value, _ := strings.Cut(set, "=")
 				if value == "" {
 					err = conf.Remove(t.Context(), flag)

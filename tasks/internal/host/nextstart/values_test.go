@@ -23,7 +23,7 @@ func TestConflicts(t *testing.T) {
 		{"max-learners=1 experimental-max-learners=1", "max-learners", "the same setting"},
 	} {
 		values := map[string]string{}
-		for _, set := range strings.Fields(c.set) {
+		for set := range strings.FieldsSeq(c.set) {
 			flag, value, _ := strings.Cut(set, "=")
 			values[flag] = value
 		}

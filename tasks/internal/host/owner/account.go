@@ -23,7 +23,7 @@ func FindMissing(ctx context.Context, r conn.Reader, user, group string) (missin
 		return nil, nil
 	}
 	names := map[string]string{"user": user, "group": group}
-	for _, kind := range strings.Fields(string(result.Stdout)) {
+	for kind := range strings.FieldsSeq(string(result.Stdout)) {
 		missing = append(missing, fmt.Sprintf("the %s %s does not exist", kind, names[kind]))
 	}
 	return missing, err

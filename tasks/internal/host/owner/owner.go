@@ -46,7 +46,7 @@ func (w Workplace) Enter(inputs ...string) error {
 		return fmt.Errorf("finding the owner of %s: %w: %s", w.Dir, err, prose.LastLine(said))
 	}
 	var ids []int
-	for _, word := range strings.Fields(string(said)) {
+	for word := range strings.FieldsSeq(string(said)) {
 		id, err := strconv.Atoi(word)
 		if err != nil {
 			return fmt.Errorf("finding the groups of %s: %w", w.User, err)

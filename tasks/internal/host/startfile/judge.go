@@ -119,13 +119,14 @@ func Compare(ctx context.Context, l engine.Look, before, after *Set) ([]string, 
 
 // describe returns the settings that this package judges.
 func (s *Set) describe() string {
-	text := fmt.Sprint(s.Clients.IsSecure, s.Peers.IsSecure)
+	var text strings.Builder
+	text.WriteString(fmt.Sprint(s.Clients.IsSecure, s.Peers.IsSecure))
 	for _, flag := range s.Start.Flags() {
 		if strings.HasSuffix(flag, "-file") || strings.Contains(flag, "-cert-") || flag == "auth-token" || flag == "cipher-suites" {
-			text += " " + flag + "=" + s.Start.Value(flag)
+			text.WriteString(" " + flag + "=" + s.Start.Value(flag))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // takesOneName reports whether a version of etcd does not split the allowed names of certificates at commas.

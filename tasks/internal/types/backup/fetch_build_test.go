@@ -104,8 +104,10 @@ func (p *tape) storeParts(place string, first, last int64) string {
 	var content []byte
 	var name segment.Name
 	for number := first; number <= last; number++ {
-		h := segment.Header{ClusterID: "c1", ID: p.chain, Cause: segment.Started, Number: number}
-		h.Span = segment.Span{After: 2 * number, Last: 2*number + 2, From: minute(int(2 * number)), Until: minute(int(2*number + 2))}
+		h := segment.Header{
+			ClusterID: "c1", ID: p.chain, Cause: segment.Started, Number: number,
+			Span: segment.Span{After: 2 * number, Last: 2*number + 2, From: minute(int(2 * number)), Until: minute(int(2*number + 2))},
+		}
 		w := segment.NewWriter()
 		for revision := h.After + 1; revision <= h.Last; revision++ {
 			arrived := minute(int(revision))

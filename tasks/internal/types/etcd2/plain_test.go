@@ -28,7 +28,7 @@ func TestProxyOf(t *testing.T) {
 		{"/usr/sbin/nginx", "", "", "", ""},
 	} {
 		env := map[string]string{}
-		for _, e := range strings.Split(c.env, ";") {
+		for e := range strings.SplitSeq(c.env, ";") {
 			name, value, _ := strings.Cut(e, "=")
 			env[name] = value
 		}

@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -304,9 +305,7 @@ func TestDownloadLaws(t *testing.T) {
 	url := served(t, map[string][]byte{"/etcd": plain, "/etcd.tar.gz": tgz, "/etcd.zip": zipfile})
 	args := func(dir, name string, content []byte, more arguments) arguments {
 		m := arguments{"url": str(url + name), "sha256": str(hashText(content)), "path": str(dir + "/etcd")}
-		for k, v := range more {
-			m[k] = v
-		}
+		maps.Copy(m, more)
 		return m
 	}
 	member := arguments{"member": str(inArchive), "mode": str("0755")}

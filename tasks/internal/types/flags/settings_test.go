@@ -66,9 +66,7 @@ func TestSettings(t *testing.T) {
 				t.Fatal(err)
 			}
 			files := map[string]string{file: c.env}
-			for path, text := range c.files {
-				files[path] = text
-			}
+			maps.Copy(files, c.files)
 			u := conn.Unit{LoadState: "loaded", ExecStart: [][]string{append([]string{program}, c.flags...)}, EnvironmentFiles: []string{file}}
 			l := engine.Look{Host: host{here, u, files}, Cluster: engine.Cluster{Unit: "etcd.service", DataDir: "/var/lib/etcd", Layout: c.layout, EnvFile: file, ReadFrom: map[string]string{"data_dir": "host-a"}}}
 			typ := flags.Settings()

@@ -12,8 +12,10 @@ func TestStartOfOlderBinary(t *testing.T) {
 		{Host: "a"}, {Host: "b", Version: "3.6.16"}, {Host: "c", Version: "3.6.16"},
 	}}}
 	for clusterVersion, refusals := range map[string]int{"3.6.0": 1, "3.5.0": 0, "": 0} {
-		n := nextStart{clusterVersion: clusterVersion}
-		n.Version = "3.5.35"
+		n := nextStart{
+			clusterVersion: clusterVersion,
+			Version:        "3.5.35",
+		}
 		if got := n.check("a", unitArgs{State: "started", KeepRelease: true}, w); len(got) != refusals {
 			t.Errorf("cluster version %q: got %+v, want %d refusals", clusterVersion, got, refusals)
 		}

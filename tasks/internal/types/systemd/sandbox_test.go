@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -195,9 +196,7 @@ func TestUnitLaws(t *testing.T) {
 				b.until(t, test.unit, func(u conn.Unit) bool { return u.SubState == "auto-restart" })
 			}
 			args := map[string]cty.Value{"unit": str(test.unit), "state": str(test.state)}
-			for k, v := range test.more {
-				args[k] = v
-			}
+			maps.Copy(args, test.more)
 			enginetest.Run(t, systemd.Unit(), enginetest.Case{
 				Host: b.spare, Cluster: engine.Cluster{Unit: sandbox.Unit}, Args: args,
 				Already: test.already, AlwaysNeeded: test.again,
@@ -369,9 +368,7 @@ func TestDropinLaws(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			test.before(t)
 			args := map[string]cty.Value{"unit": str("sleeper.service"), "name": str("20.conf")}
-			for k, v := range test.args {
-				args[k] = v
-			}
+			maps.Copy(args, test.args)
 			enginetest.Run(t, systemd.Dropin(), enginetest.Case{
 				Host: b.spare, Args: args, Already: test.already,
 				Advanced: func(t testing.TB, w *world.World) {
@@ -428,9 +425,7 @@ func TestDropinWithoutEffect(t *testing.T) {
 			b.write(t, test.other, test.text) // and systemd is not told
 			args := map[string]cty.Value{}
 			for _, m := range []map[string]cty.Value{ours, test.more} {
-				for k, v := range m {
-					args[k] = v
-				}
+				maps.Copy(args, m)
 			}
 			typ, all := systemd.Dropin(), enginetest.Args(systemd.Dropin(), args)
 			s, err := typ.Observe(t.Context(), b.look(), all)

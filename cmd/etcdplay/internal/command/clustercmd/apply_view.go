@@ -20,14 +20,15 @@ import (
 const differenceMargin = 13
 
 func printDifferences(ui *console.Console, cluster string, all []drift.Difference) {
-	text := "The inventory differs from cluster " + cluster + ":\n"
+	var text strings.Builder
+	text.WriteString("The inventory differs from cluster " + cluster + ":\n")
 	var records []render.Record
 	for _, d := range all {
 		d.History, d.Advice = ui.Selection().Complete(d.History), ui.Selection().Complete(d.Advice)
-		text += "\n" + formatDifference(d, ui.Screen.Width)
+		text.WriteString("\n" + formatDifference(d, ui.Screen.Width))
 		records = append(records, differenceRecord(d))
 	}
-	ui.Result(text, records...)
+	ui.Result(text.String(), records...)
 }
 
 // formatDifference wraps sentences for a terminal of this width, which is 0 for a pipe. Commands are never wrapped.
@@ -88,14 +89,14 @@ func printCauses(ui *console.Console, r check.Report) {
 
 // offerApply ends a check of a cluster for which apply has jobs.
 func offerApply(ui *console.Console, f drift.Facts) {
-	var text string
+	var text strings.Builder
 	for _, d := range drift.Compare(f).Differences {
 		if d.Job != nil {
-			text += formatDifference(drift.Difference{Subject: d.Subject, Lines: d.Lines}, ui.Screen.Width)
+			text.WriteString(formatDifference(drift.Difference{Subject: d.Subject, Lines: d.Lines}, ui.Screen.Width))
 		}
 	}
-	if text != "" {
-		ui.Result("\nThe inventory differs from the cluster:\n" + text + "If the inventory is right, this makes the cluster match it:\n  " + f.Selection.Command("apply") + "\n")
+	if text.String() != "" {
+		ui.Result("\nThe inventory differs from the cluster:\n" + text.String() + "If the inventory is right, this makes the cluster match it:\n  " + f.Selection.Command("apply") + "\n")
 	}
 }
 

@@ -230,17 +230,17 @@ func unsetEtcdctl(ui *console.Console, command string) string {
 	if words := strings.Fields(command); !slices.Contains(words[:min(len(words), 2)], "etcdctl") {
 		return command
 	}
-	unset := ""
+	var unset strings.Builder
 	for _, flag := range etcdctlFlag.FindAllStringSubmatch(command, -1) {
 		variable := "ETCDCTL_" + strings.ToUpper(strings.ReplaceAll(flag[1], "-", "_"))
 		if ui.Site.Env[variable] != "" {
-			unset += " -u " + variable
+			unset.WriteString(" -u " + variable)
 		}
 	}
-	if unset == "" {
+	if unset.String() == "" {
 		return command
 	}
-	return "env" + unset + " " + command
+	return "env" + unset.String() + " " + command
 }
 
 // printReport prints the report in the form that was asked for.

@@ -144,14 +144,15 @@ func (p *fleets) refuseLast(args []string, last *fleet.Fleet, verb string, fits 
 		return err
 	}
 	const most = 5
-	hint := "Name the one that you mean:"
+	var hint strings.Builder
+	hint.WriteString("Name the one that you mean:")
 	for _, s := range list[:min(len(list), most)] {
-		hint += fmt.Sprintf("\n  %s  # %s: %s", p.commandLine(verb, s.ID), s.Playbook, s.State)
+		hint.WriteString(fmt.Sprintf("\n  %s  # %s: %s", p.commandLine(verb, s.ID), s.Playbook, s.State))
 	}
 	if len(list) > most {
-		hint += "\nMore are listed by " + p.commandLine("list")
+		hint.WriteString("\nMore are listed by " + p.commandLine("list"))
 	}
-	return exit.Usagef(hint, "The last fleet run, %s, has the state %s, so there is nothing to %s. Some earlier fleet runs are unfinished.", last.ID, last.State(), verb)
+	return exit.Usagef(hint.String(), "The last fleet run, %s, has the state %s, so there is nothing to %s. Some earlier fleet runs are unfinished.", last.ID, last.State(), verb)
 }
 
 // encodeRequest returns the program that speaks to Temporal, and a request for it.

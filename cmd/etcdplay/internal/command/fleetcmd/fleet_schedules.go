@@ -2,6 +2,7 @@ package fleetcmd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
@@ -24,13 +25,14 @@ func PrintSchedules(ui *console.Console) error {
 		ui.Remark("Nothing is scheduled at Temporal.\n")
 		return nil
 	}
-	table := "SCHEDULE AT TEMPORAL\tLAST\tNEXT\tQUEUE\n"
+	var table strings.Builder
+	table.WriteString("SCHEDULE AT TEMPORAL\tLAST\tNEXT\tQUEUE\n")
 	var records []render.Record
 	for _, s := range reply.Schedules {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\n", s.ID, report.TimeOr(s.Last, "-"), report.TimeOr(s.Next, "paused"), s.Queue)
+		table.WriteString(fmt.Sprintf("%s\t%s\t%s\t%s\n", s.ID, report.TimeOr(s.Last, "-"), report.TimeOr(s.Next, "paused"), s.Queue))
 		records = append(records, render.Record{Message: s.ID, Type: "fleet_schedule", Data: s})
 	}
-	ui.Result(report.Table(table), records...)
+	ui.Result(report.Table(table.String()), records...)
 	p.warnOfIdle(reply.Schedules)
 	return nil
 }

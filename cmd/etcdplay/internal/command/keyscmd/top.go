@@ -76,11 +76,12 @@ func (c *command) printTop(ctx context.Context, s *keyspace.State, pattern strin
 	if c.ui.JSON {
 		return c.printUsageRecords(tables, summary)
 	}
-	text := summary.Message + "\n"
+	var text strings.Builder
+	text.WriteString(summary.Message + "\n")
 	for _, t := range tables {
-		text += t.format()
+		text.WriteString(t.format())
 	}
-	return c.out.printText(text)
+	return c.out.printText(text.String())
 }
 
 func (c *command) printUsageRecords(tables []usageTable, summary render.Record) error {

@@ -103,12 +103,13 @@ func (c listedCode) text() string {
 	if len(label) > len(margin) {
 		label = c.id + "\n" + margin
 	}
-	lines := label + strings.ReplaceAll(wordwrap.WrapString(c.meaning, 70), "\n", "\n"+margin) + "\n"
+	var lines strings.Builder
+	lines.WriteString(label + strings.ReplaceAll(wordwrap.WrapString(c.meaning, 70), "\n", "\n"+margin) + "\n")
 	for _, command := range c.commands {
-		lines += margin + "  " + command + "\n"
+		lines.WriteString(margin + "  " + command + "\n")
 	}
 	if c.source != "" {
-		lines += margin + c.source + "\n"
+		lines.WriteString(margin + c.source + "\n")
 	}
-	return lines
+	return lines.String()
 }

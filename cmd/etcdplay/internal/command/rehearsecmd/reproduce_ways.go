@@ -179,16 +179,17 @@ func (w *wayOut) String(r *recording) string {
 
 // printAdvice prints what to do with the real run. good are the commands that work.
 func printAdvice(ui *console.Console, r *recording, good []string) {
-	text := "\nNothing was done to the real cluster, and the sandboxes are removed."
+	var text strings.Builder
+	text.WriteString("\nNothing was done to the real cluster, and the sandboxes are removed.")
 	if len(r.stop.Faults) > 0 && len(good) > 0 {
-		text += "\nThe sandboxes do not have the cause of the failure. Correct it on the real hosts first."
+		text.WriteString("\nThe sandboxes do not have the cause of the failure. Correct it on the real hosts first.")
 	}
 	if !r.foreign && len(good) > 0 {
-		text += "\n"
+		text.WriteString("\n")
 		means := map[string]string{"resume": "finishes the change", "abort": "rolls back the interrupted phase, and closes the run"}
 		for _, command := range good {
-			text += fmt.Sprintf("\n  %-42s %s", advice.Command(command, r.Identity.ID), means[command])
+			text.WriteString(fmt.Sprintf("\n  %-42s %s", advice.Command(command, r.Identity.ID), means[command]))
 		}
 	}
-	ui.Result(text + "\n")
+	ui.Result(text.String() + "\n")
 }

@@ -202,7 +202,7 @@ func (s *Service) addDirectories(name, value string, sp Specifiers) error {
 }
 
 func checkRelative(dir string) error {
-	for _, part := range strings.Split(dir, "/") {
+	for part := range strings.SplitSeq(dir, "/") {
 		if part == "" || part == "." || part == ".." {
 			return fmt.Errorf("%q is not a relative path without \"..\"", dir)
 		}

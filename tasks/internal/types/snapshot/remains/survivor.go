@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -110,13 +111,14 @@ func observeSurvivor(ctx context.Context, l engine.Look, a survivorArgs) (s surv
 	if chosen == "" {
 		best := world.BestRemains(all)
 		if best < 0 {
-			text := "no host has undamaged data"
+			var text strings.Builder
+			text.WriteString("no host has undamaged data")
 			for _, r := range all {
 				if r.Why != "" {
-					text += fmt.Sprintf("; %s: %s", r.Host, r.Why)
+					text.WriteString(fmt.Sprintf("; %s: %s", r.Host, r.Why))
 				}
 			}
-			return s, fmt.Errorf("%s; restore a backup instead: %s", text, advice.Run("restore-v3", "snapshot=latest"))
+			return s, fmt.Errorf("%s; restore a backup instead: %s", text.String(), advice.Run("restore-v3", "snapshot=latest"))
 		}
 		chosen = all[best].Host
 		rival, why := all[best].Rival(all)

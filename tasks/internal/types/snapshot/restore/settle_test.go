@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -134,9 +135,7 @@ func TestRestoreRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := snaptest.RestoreArguments("/backup.db", "/var/lib/etcd")
-			for k, v := range c.change {
-				args[k] = v
-			}
+			maps.Copy(args, c.change)
 			if err := Type().Check(enginetest.Args(Type(), args)); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q in it", err, c.want)
 			}

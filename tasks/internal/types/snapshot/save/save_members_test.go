@@ -18,7 +18,7 @@ import (
 
 func TestHealthyMembers(t *testing.T) {
 	c := world.Cluster{Known: true, Leader: "a"}
-	for _, name := range strings.Fields("a b c silent behind damaged learner") {
+	for name := range strings.FieldsSeq("a b c silent behind damaged learner") {
 		m := world.Member{ID: name, Name: name, Host: "host-" + name, Health: world.Healthy, Endpoint: "http://" + name}
 		switch name {
 		case "silent":

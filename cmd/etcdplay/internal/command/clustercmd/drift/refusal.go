@@ -132,17 +132,17 @@ func (f Facts) adviseNewCluster() string {
 func (f Facts) refuseUnread(all []Difference) *Refusal {
 	needed := lists.FlatMap(all, func(d Difference) []string { return d.needs })
 	needed = append(needed, lists.Filter(f.listStaying(), func(host string) bool { return len(f.spec(host).Settings) > 0 })...)
-	var text string
+	var text strings.Builder
 	for _, name := range lists.Union(needed) {
 		if why := f.host(name).Why; why != "" {
-			text += fmt.Sprintf("Host %s cannot be read: %s. ", name, why)
+			text.WriteString(fmt.Sprintf("Host %s cannot be read: %s. ", name, why))
 			if !slices.Contains(f.Wanted.Members, name) {
-				text += "Its member still serves, so etcd has to be stopped there. "
+				text.WriteString("Its member still serves, so etcd has to be stopped there. ")
 			}
 		}
 	}
-	if text == "" {
+	if text.String() == "" {
 		return nil
 	}
-	return &Refusal{Code: runs.ExitUnreachable, Text: text + "Correct the connection in the inventory, or start the host. " + advice.Inline("check") + " tests the connections."}
+	return &Refusal{Code: runs.ExitUnreachable, Text: text.String() + "Correct the connection in the inventory, or start the host. " + advice.Inline("check") + " tests the connections."}
 }

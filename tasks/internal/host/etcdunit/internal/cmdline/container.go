@@ -45,7 +45,7 @@ func OnVolume(argv []string, dir string) string {
 // mountOf returns the host's path and the container's in the value of --mount.
 func mountOf(option string) []string {
 	paths := make([]string, 2)
-	for _, field := range strings.Split(strings.TrimPrefix(option, "--mount="), ",") {
+	for field := range strings.SplitSeq(strings.TrimPrefix(option, "--mount="), ",") {
 		switch name, value, _ := strings.Cut(field, "="); name {
 		case "source", "src":
 			paths[0] = value

@@ -10,17 +10,17 @@ import (
 
 // LinesOf returns the setting that begins in a line, with its continued lines.
 func LinesOf(text string, line int) string {
-	all := ""
+	var all strings.Builder
 	for i, l := range slices.Collect(strings.Lines(text)) {
 		if i+1 < line {
 			continue
 		}
-		all += l
+		all.WriteString(l)
 		if plain := strings.TrimRight(l, "\r\n"); !strings.HasSuffix(plain, `\`) && !isComment(l, 0) {
 			break
 		}
 	}
-	return strings.TrimRight(all, "\r\n") + "\n"
+	return strings.TrimRight(all.String(), "\r\n") + "\n"
 }
 
 // AppendVariable returns an environment file with one more line, in each way in which the value could be written.

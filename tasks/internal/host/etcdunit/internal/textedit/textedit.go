@@ -132,8 +132,8 @@ func findValues(text string, from int, f form) (all []valueAt) {
 	ends := []string{" \t\r\n\"'\\", " \t\r\n", "\r\n\"'", "\r\n"}
 	if f == asKey {
 		ends = []string{"\r\n", ",}\r\n"}
-		if i := strings.Index(rest, " #"); i >= 0 && !strings.Contains(rest[:i], "\n") {
-			all = append(all, valueAt{[2]int{from, from + len(strings.TrimRight(rest[:i], " \t"))}, ""})
+		if before, _, ok := strings.Cut(rest, " #"); ok && !strings.Contains(before, "\n") {
+			all = append(all, valueAt{[2]int{from, from + len(strings.TrimRight(before, " \t"))}, ""})
 		}
 		if n := blockLength(text, from); n > 0 {
 			defer func() { all = append(all, valueAt{[2]int{from, from + n}, ""}) }()
