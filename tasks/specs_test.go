@@ -33,6 +33,7 @@ func TestNoCodeNamesTypes(t *testing.T) {
 		"engine/planfile/commands.go":                           "exec",                                                                   // a stored format
 		"cmd/etcdplay/internal/command/sandboxcmd/fault/run.go": "systemd_unit etcd_member_remove etcd_member_promote certificate_switch", // reads the output of shipped playbooks
 		"cmd/etcdplay/internal/command/sandboxcmd/fault/tls.go": "systemd_unit certificate_handshakes",                                    // the same
+		"tasks/check/internal/gather/runs.go":                   "etcd2_",                                                                 // reads run journals, which have only the names
 		"hcl/inventory/read.go":                                 "playbook",                                                               // the type of an HCL block, as in the next four
 		"hcl/syntax/decode.go":                                  "playbook",
 		"hcl/syntax/fragment.go":                                "playbook",

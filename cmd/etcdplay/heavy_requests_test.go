@@ -20,7 +20,7 @@ const heavyOwner = "tasks/internal/cluster/heavy/"
 var withOwnEtcd = []string{
 	"cmd/etcdplay/internal/command/rehearsecmd/reproduce_sandbox.go",
 	"cmd/etcdplay/internal/command/sandboxcmd/demo_keys.go",
-	"cmd/internal/dev/", "cmd/internal/e2e/", "cmd/internal/programtest/", "cmd/internal/scenario/", // tests, benchmarks, and the sandboxes of scenarios
+	"cmd/internal/dev/", "cmd/internal/scenario/", // tests, benchmarks, and the sandboxes of scenarios
 	"tasks/internal/testkit/snaptest/",
 	"tasks/internal/types/snapshot/verify/trial_etcd_host.go",
 }

@@ -17,7 +17,7 @@ import (
 var ownFiles = []string{
 	"engine/input/",
 	// Tools and tests of this repository.
-	"cmd/dist/", "cmd/internal/dev/", "cmd/internal/e2e/", "cmd/internal/program/", "cmd/internal/scenario/", "cmd/internal/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/", "tasks/internal/testkit/snaptest/",
+	"cmd/dist/", "cmd/internal/dev/", "cmd/internal/e2e/", "cmd/internal/program/", "cmd/internal/scenario/", "cmd/internal/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/", "tasks/internal/testkit/",
 	// The state folder and sandboxes.
 	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/internal/data/backup/fetch_dir.go",
 	"tasks/internal/types/backup/tidy.go", "tasks/internal/data/backup/tidy.go", "tasks/internal/data/fetchdir/", "tasks/internal/host/privateetcd/",

@@ -45,6 +45,7 @@ func TestForms(t *testing.T) {
 		{Key, "M\xfcller\n  -----BEGIN X-----\n", "M\xfcller\n-----BEGIN X-----\n"},
 		{Password, "\uFEFF a\r\nb \r\n", " a\r\nb \r\n"},
 		{Password, wide(" a ", binary.LittleEndian), " a "},
+		{Password, wide("a", binary.LittleEndian) + "\n", "a"},
 		{SSHConfig, "\uFEFFa\r\n", "\uFEFFa\r\n"},
 	} {
 		path := filepath.Join(t.TempDir(), "file")

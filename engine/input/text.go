@@ -14,10 +14,11 @@ func Decode(raw []byte) []byte {
 	return bytes.TrimPrefix(fromUTF16(raw), []byte(string(byteOrderMark)))
 }
 
-// fromUTF16 returns what has no byte order mark of UTF-16 as it is. The mark gives the byte order.
+// fromUTF16 returns what has no byte order mark of UTF-16 as it is. The mark gives the byte order. An odd byte at the end
+// is dropped, because it is the line end that a shell has appended.
 func fromUTF16(raw []byte) []byte {
-	text, noMark := encoding.UTF16(encoding.LittleEndian, encoding.ExpectBOM).NewDecoder().Bytes(raw)
-	if noMark != nil {
+	text, noMark := encoding.UTF16(encoding.LittleEndian, encoding.ExpectBOM).NewDecoder().Bytes(raw[:len(raw)&^1])
+	if noMark != nil || len(raw) < 2 {
 		return raw
 	}
 	return text

@@ -19,6 +19,10 @@ import (
 // ErrCleanupSkipped says that Abort has closed the run without some of its rescue and always tasks.
 var ErrCleanupSkipped = fmt.Errorf("%w: cleanup was skipped", ErrUnknownEffect)
 
+// CloseText is the typed confirmation with which abort closes a run that this build cannot clean up after. It is typed
+// because another build may still be able to roll the run back.
+const CloseText = "close without cleanup"
+
 // Abort runs the remaining rescue and always tasks of the open phase, removes the run's staged copies, then closes the
 // run for good. The diagnostics of its events say what is left to be done by hand.
 func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts ResumeOptions) Outcome {

@@ -45,7 +45,7 @@ override "start" {
   timeout = "15m" # spinning disks
 }
 
-override "old" {
+override "before" {
   precondition {
     condition     = length(local.others) >= 2
     error_message = "At fra1 a member is replaced in clusters of three or more only."

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 type parkArgs struct {

@@ -19,6 +19,9 @@ func Commands(r *runs.Record) []Command {
 	}
 	switch r.State {
 	case runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused:
+		if r.IsOfEarlyBuild {
+			return []Command{{"To close it, without undoing anything", advice.Command("abort", r.Identity.ID, "--confirm", runs.CloseText)}}
+		}
 		if r.TakenOverBy != nil {
 			return []Command{{"To close it, without undoing anything", advice.Command("abort", r.Identity.ID)}}
 		}

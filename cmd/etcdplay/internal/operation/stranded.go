@@ -10,10 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// CloseText is the typed confirmation with which abort closes a stranded run. It is typed because another build may
-// still be able to roll the run back.
-const CloseText = "close without cleanup"
-
 // StrandedError says that this build can neither resume an open run nor run its cleanup. Nothing was changed.
 type StrandedError struct {
 	Why string // a clause
@@ -29,7 +25,7 @@ func newStranded(r *runs.Record, why string, found exit.FindingsError) *Stranded
 		Detail: fmt.Sprintf("This build of etcdplay cannot resume run %s or clean up after it, because %s. Nothing was changed.\n\n"+
 			"If you have the build that started the run, use it. Otherwise close the run with %s, which runs no rescue, no rollback and no hook. "+
 			"Then run %s, which finds and fixes the faults that the run has left.",
-			r.Identity.ID, why, advice.Inline("abort", r.Identity.ID, "--confirm", CloseText), advice.Inline("repair")),
+			r.Identity.ID, why, advice.Inline("abort", r.Identity.ID, "--confirm", runs.CloseText), advice.Inline("repair")),
 	})
 	return &StrandedError{Why: why, FindingsError: &found}
 }

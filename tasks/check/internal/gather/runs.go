@@ -2,6 +2,7 @@ package gather
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -9,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
-	"github.com/etcdplay/etcdplay/tasks/internal/types/etcd2"
 )
 
 // RecentRuns is the runs of this machine that are at work or were interrupted, of all clusters.
@@ -96,6 +96,5 @@ func listWorkedHosts(r *runs.Record, c engine.Cluster) (hosts []string) {
 }
 
 func usesV2(r *runs.Record) bool {
-	v2Types := lists.Map(etcd2.Types(), func(t *engine.Type) string { return t.Name })
-	return slices.ContainsFunc(r.Tasks, func(t runs.RecordedTask) bool { return slices.Contains(v2Types, t.Type) })
+	return slices.ContainsFunc(r.Tasks, func(t runs.RecordedTask) bool { return strings.HasPrefix(t.Type, "etcd2_") })
 }

@@ -161,7 +161,7 @@ func purgeForeign(ui *console.Console, state, id string, target site.Target, fla
 // sourceOfPurge names a cluster as its inventory is today. The playbook is not run, but needs a value.
 func sourceOfPurge(target site.Target, id string) operation.Source {
 	target.Vars = []string{"old=localhost:/" + id}
-	return operation.Source{Playbook: "purge", Target: target, WithoutSecrets: true}
+	return operation.Source{Playbook: site.ShippedDir + "purge", Target: target, WithoutSecrets: true}
 }
 
 // sourceOfPast is sourceOfPurge for the cluster of a run, which it reaches as that run did.

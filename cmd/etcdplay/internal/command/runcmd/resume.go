@@ -59,6 +59,9 @@ that others have added since are left alone.
 If the playbook has a rollback, as restore-v3 does, abort runs it. If the rollback
 is refused or fails, the run stays open; a second abort closes it in any case.
 
+If this build cannot clean up after the run, abort says so, and closes the run
+only with --confirm 'close without cleanup'.
+
 Without RUN it takes the last run, but only where it can ask: on a terminal, and
 without --yes.`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -123,7 +126,7 @@ func closeDamaged(ctx context.Context, ui *console.Console, damaged *runs.Damage
 // closeStranded is the abort of a run whose cleanup this build cannot run.
 func closeStranded(ctx context.Context, ui *console.Console, stranded *operation.StrandedError, req operation.Request) error {
 	id := req.Past.Identity.ID
-	isConfirmed := slices.Contains(req.Confirm, operation.CloseText)
+	isConfirmed := slices.Contains(req.Confirm, runs.CloseText)
 	if !isConfirmed && (req.Dry || !ui.CanAsk()) {
 		return stranded
 	}
@@ -136,7 +139,7 @@ func closeStranded(ctx context.Context, ui *console.Console, stranded *operation
 		return nil
 	}
 	if !isConfirmed {
-		if err := ui.ConfirmTyped(ctx, "Close the run?", operation.CloseText, "Nothing was done."); err != nil {
+		if err := ui.ConfirmTyped(ctx, "Close the run?", runs.CloseText, "Nothing was done."); err != nil {
 			return err
 		}
 	}

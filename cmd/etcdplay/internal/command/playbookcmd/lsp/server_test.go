@@ -231,8 +231,8 @@ func TestUnsavedFragment(t *testing.T) {
 // A name of an extension renames that of its base, which must not change the trees that the server keeps.
 func TestHiddenNameIsNotKept(t *testing.T) {
 	e := startEditor(t)
-	const use = "output \"o\" { value = local.adds_first }\n"
-	for _, text := range []string{extension + "locals { adds_first = 1 }\n" + use, extension + use} {
+	const use = "output \"o\" { value = local.target }\n"
+	for _, text := range []string{extension + "locals { target = 1 }\n" + use, extension + use} {
 		if e.write("p.hcl", text); len(e.diagnostics("p.hcl")) > 0 {
 			t.Errorf("%s\ngot %v", text, e.diagnostics("p.hcl"))
 		}
