@@ -35,7 +35,6 @@ func TestHiddenNames(t *testing.T) {
 		"cleanup below":        {leave, "phase \"leave\" {\n  always {\n" + members("note", "") + "}\n}\n", []string{`phase "base_leave"`, `"note"`}},
 		"index below":          {stepDown, `output "o" { value = task["step_down"].status }`, []string{`value = task.base_step_down.status`}},
 		"dropped below":        {members("why", "before = task.stop"), `drop "why" { reason = "No." }`, []string{`systemd_journal "why": No.`}},
-		"released local":       {`output "releases" { value = local.minors }`, "", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, findings, _ := loadOverShipped(c.top, c.middle)

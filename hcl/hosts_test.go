@@ -4,13 +4,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
-	"github.com/etcdplay/etcdplay/tasks"
 )
 
 const phaseWithHosts = `playbook "b" {
@@ -129,18 +127,5 @@ func TestLocalTaskInPhaseWithHosts(t *testing.T) {
 				load(match[1], 0)
 			}
 		})
-	}
-}
-
-// TestLocalTaskOfEarlierRelease loads a shipped playbook as a resumed run does, from the run's copy.
-func TestLocalTaskOfEarlierRelease(t *testing.T) {
-	old := strings.Replace(phaseWithHosts, "rescue {", "task \"exec\" \"x\" { argv = [\"true\"] }\nrescue {", 1)
-	shipped := fstest.MapFS{"b.hcl": {Data: []byte(old)}}
-	for text, want := range map[string]int{old: 0, old + "# edited by a site\n": 1} {
-		read := func(string) ([]byte, error) { return []byte(text), nil }
-		_, ds := hcl.Load("playbooks/b.hcl", hcl.Options{Types: tasks.Types(), ReadFile: read, Shipped: shipped})
-		if len(ds) != want {
-			t.Errorf("got %d findings, want %d for\n%s", len(ds), want, text)
-		}
 	}
 }

@@ -2,6 +2,7 @@ package input
 
 import (
 	"bytes"
+	"strings"
 	"unicode"
 
 	encoding "golang.org/x/text/encoding/unicode"
@@ -27,11 +28,11 @@ func fromUTF16(raw []byte) []byte {
 // Text is Decode with \n at the end of each line. A \r alone ends lines only in a file that has no \n. Otherwise the rest of
 // a comment could become a task, or a trusted key.
 func Text(raw []byte) []byte {
-	text, lineEnd := Decode(raw), "\r"
-	if bytes.Contains(text, []byte("\n")) {
+	text, lineEnd := string(Decode(raw)), "\r"
+	if strings.Contains(text, "\n") {
 		lineEnd = "\r\n"
 	}
-	return bytes.ReplaceAll(text, []byte(lineEnd), []byte("\n"))
+	return []byte(strings.ReplaceAll(text, lineEnd, "\n"))
 }
 
 // TrimLines is Text without spaces around the lines, which copies from YAML or mail have, and without
