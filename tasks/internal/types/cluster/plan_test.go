@@ -168,8 +168,7 @@ func TestTypes(t *testing.T) {
 		names = append(names, typ.Name)
 	}
 	if got, want := strings.Join(names, " "), "etcd_members etcd_health etcd_member_add etcd_member_remove etcd_member_promote etcd_member_update "+
-		"etcd_move_leader etcd_defragment etcd_certificates etcd_space etcd_compact etcd_disarm etcd_downgrade "+
-		"etcd_role etcd_user etcd_auth etcd_key"; got != want {
+		"etcd_move_leader etcd_defragment etcd_space etcd_compact etcd_disarm etcd_downgrade"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
