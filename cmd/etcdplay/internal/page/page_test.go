@@ -192,6 +192,7 @@ func TestStates(t *testing.T) {
 		runs.RunNotBegun: "The process of this run died before it did anything.",
 	} {
 		c := genuine(t)
+		c.Run.IsOfEarlyBuild = false // the recorded run is, and could then only be closed
 		if c.Run.State = state; state == runs.RunNotBegun {
 			c = Content{Run: &runs.Record{Identity: c.Run.Identity, State: state}}
 		} else if state != runs.RunGoing && state != runs.RunAborted {
