@@ -28,10 +28,14 @@ func TestStored(t *testing.T) {
 		p.Dir = filepath.Join("testdata", "stored")
 		p.Cmds["unpack"] = func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(os.CopyFS(ts.MkAbs("site"), stored)) }
 		p.Cmds["adopt-open-run"] = adoptOpenRun
-		isEarly := slices.Contains(earlyBuilds, path.Base(t.Name()))
+		release := path.Base(t.Name())
+		isEarly := slices.Contains(earlyBuilds, release)
 		p.Condition = func(name string) (bool, error) {
 			if name == "early" {
 				return isEarly, nil
+			}
+			if name == "closed" { // in these samples, the playbook that is to fail has not begun
+				return slices.Contains([]string{"1cdec81", "88beb955"}, release), nil
 			}
 			if pattern, isOfFiles := strings.CutPrefix(name, "stored:"); isOfFiles {
 				found, err := fs.Glob(stored, pattern)
