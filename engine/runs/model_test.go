@@ -28,7 +28,7 @@ type expr struct {
 
 func (e expr) Eval(s *engine.Scope) (cty.Value, engine.Diagnostics) { return e.f(s), nil }
 func (e expr) Tasks() []string                                      { return e.tasks }
-func (e expr) UsesAny(task string, _ []string) bool { return slices.Contains(e.tasks, task) }
+func (e expr) UsesAny(task string, _ []string) bool                 { return slices.Contains(e.tasks, task) }
 
 func (e expr) Range() engine.Range {
 	return engine.Range{File: "test.hcl", Start: engine.Pos{Line: 7, Column: 1}}
