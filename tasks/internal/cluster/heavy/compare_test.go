@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -114,6 +116,19 @@ func TestRestoredMembersAreOnlyCounted(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSavedMemberSendsNoSnapshot(t *testing.T) {
+	withCluster(t, "evicted", func(t *testing.T, c *fakeCluster) {
+		c.evict()
+		saved := c.members[1]
+		c.Saved = &Saved{MemberID: "2", Path: filepath.Join(t.TempDir(), "snapshot"), Revision: saved.revision}
+		if err := os.WriteFile(c.Saved.Path, saved.writeSnapshot(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		saved.snapshotErr = errors.New("the member was asked again")
+		c.compareEqual(t)
+	})
 }
 
 func TestDifferenceIsFound(t *testing.T) {
