@@ -1,7 +1,6 @@
 package main
 
 import (
-	"flag"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,8 +8,6 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/internal/programtest"
 	"github.com/etcdplay/etcdplay/engine/onhost"
 )
-
-var update = flag.Bool("update", false, "write the expected files anew")
 
 // TestMain makes this test binary the program itself when it is called by the name
 // etcdplay, and when a host or a sandbox calls it, where it has any name. Otherwise it would
