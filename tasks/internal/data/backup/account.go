@@ -52,7 +52,7 @@ func NewAccount(places []Contents, now time.Time) *Account {
 func (r Range) asSegments() segment.Range {
 	found := segment.Range{
 		ClusterID: r.ClusterID,
-		Span:      segment.Span{After: r.FirstRevision, Last: r.LastRevision, From: r.From, Until: r.Until},
+		After:     r.FirstRevision, Last: r.LastRevision, From: r.From, Until: r.Until,
 	}
 	if r.Backup != "" {
 		found.Bases = []segment.Base{{Name: r.Backup}}

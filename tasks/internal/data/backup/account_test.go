@@ -24,7 +24,7 @@ func (p *past) backUp(id string, at int, revision int64, breaks ...sources.Break
 func (p *past) record(id string, cause segment.Cause, from, until int, after, last int64) *past {
 	n := segment.Name{
 		ClusterID: id, ID: fmt.Sprint(len(p.Copies)), Cause: cause, FirstPart: 1, LastPart: 1,
-		Span: segment.Span{After: after, Last: last, From: minute(from), Until: minute(until)},
+		After: after, Last: last, From: minute(from), Until: minute(until),
 	}
 	p.Copies = append(p.Copies, SegmentCopy{Name: n})
 	return p.backUp(id, from, after)

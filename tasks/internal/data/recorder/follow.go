@@ -240,7 +240,7 @@ func (f *following) seal(ctx context.Context) error {
 	}
 	h := segment.Header{
 		Etcdplay: f.Version, Chain: f.stored.Chain, Number: f.stored.Part + 1,
-		Span: segment.Span{After: f.stored.Last, Last: f.next.Last, From: f.stored.Until, Until: f.next.Until},
+		After: f.stored.Last, Last: f.next.Last, From: f.stored.Until, Until: f.next.Until,
 	}
 	f.next.Part = h.Number
 	compressed, parts := f.part.Finish(), map[string][]byte{}

@@ -106,7 +106,7 @@ func (p *tape) storeParts(place string, first, last int64) string {
 	for number := first; number <= last; number++ {
 		h := segment.Header{
 			ClusterID: "c1", ID: p.chain, Cause: segment.Started, Number: number,
-			Span: segment.Span{After: 2 * number, Last: 2*number + 2, From: minute(int(2 * number)), Until: minute(int(2*number + 2))},
+			After: 2 * number, Last: 2*number + 2, From: minute(int(2 * number)), Until: minute(int(2*number + 2)),
 		}
 		w := segment.NewWriter()
 		for revision := h.After + 1; revision <= h.Last; revision++ {
