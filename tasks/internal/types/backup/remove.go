@@ -118,7 +118,7 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeSt
 		old, s.Spared = listing.SpareWindow(old)
 	}
 	for _, b := range old {
-		s.Expired, s.Bytes = append(s.Expired, backup.Expired{b.Name, b.File, b.Taken}), s.Bytes+b.Object.Size
+		s.Expired, s.Bytes = append(s.Expired, backup.Expired{Name: b.Name, File: b.File, Taken: b.Taken}), s.Bytes+b.Object.Size
 		s.Details = append(s.Details, engine.Detail{Name: b.Name, Value: strings.TrimPrefix(b.Describe(), b.Name+" ")})
 	}
 	s.Kept -= len(old)
