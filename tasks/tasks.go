@@ -74,8 +74,7 @@ func Types() []*engine.Type {
 // DataOf reads which member and cluster the data directory on the task's host belongs to.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return inspect.DataOf(ctx, l) }
 
-// ReadDataDir reads a data directory on a host, without checking the pages of its database. The result has the type
-// snapshot.Holdings.
+// ReadDataDir reads a data directory on a host, without checking the pages of its database.
 func ReadDataDir(ctx context.Context, r conn.Reader, dir string) (memberdata.Observation, error) {
 	return memberdata.ReadOnHost(ctx, r, dir, "", true)
 }

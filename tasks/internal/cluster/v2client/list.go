@@ -22,17 +22,17 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/step/connect"
 )
 
-// Listing is the member list as API 2 gives it. The journal keeps it.
+// Listing is the member list as the v2 API gives it. The run journal keeps it.
 type Listing struct {
 	memberlist.List[Listed]
 	Self  string // ID of the member that gave it; "" if it did not say
 	Index uint64 // of its v2 store; 0 if it did not say
 }
 
-// Listed is the members of a list. API 2 does not mark learners; see markLearners.
+// Listed is the members of a list. The v2 API does not mark learners; see MarkLearners.
 type Listed []memberlist.Member
 
-// MarshalJSON writes the names that API 2 uses, which journals have as well. Reading
+// MarshalJSON writes the names that the v2 API uses, which run journals have as well. Reading
 // needs no counterpart, since it ignores the case of names.
 func (ms Listed) MarshalJSON() ([]byte, error) {
 	type member struct {

@@ -24,7 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/step/silence"
 )
 
-// Survey reads the state of a cluster over API 2: its members, and of each whether it
+// Survey reads the state of a cluster over the v2 API: its members, and of each whether it
 // serves a read that a quorum agrees on, its version and how far it is behind. It asks all
 // members at once, so it takes about 3 s at most if members are dead. Without a quorum, the
 // members are those that one of them remembers, and none is healthy; if no client port
@@ -238,7 +238,7 @@ func (a *Cluster) ReadListFromPeer(ctx context.Context, peerURL string) (*Listin
 	return l, nil
 }
 
-// MarkLearners marks the learners, which API 2 does not distinguish. It asks the peer port
+// MarkLearners marks the learners, which the v2 API does not distinguish. It asks the peer port
 // of the member that gave the list. If that does not answer, all members count as voters,
 // which only makes the required quorum larger.
 func (a *Cluster) MarkLearners(ctx context.Context, l *Listing) {
@@ -302,7 +302,7 @@ func fillMembers(c *world.Cluster, states map[string]endpointState, errs map[str
 		m.Lag = index - m.Applied
 		c.Version = lowerVersion(c.Version, s.ClusterVersion)
 		// Each member reports the alarms of the whole cluster. They only concern API 3;
-		// members still serve API 2.
+		// members still serve the v2 API.
 		kind, alarm := strings.CutPrefix(s.Complaint, "ALARM")
 		if a := (world.Alarm{Kind: cmp.Or(strings.TrimSpace(kind), "NOSPACE or CORRUPT")}); alarm && s.Linear && !slices.Contains(c.Alarms, a) {
 			c.Alarms = append(c.Alarms, a)

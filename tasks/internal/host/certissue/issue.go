@@ -51,7 +51,7 @@ const LeastLife = time.Hour
 // Year is the lifetime of a first certificate.
 const Year = 365 * 24 * time.Hour
 
-// FindIssuer returns the authority that has the key, followed by those above it.
+// FindIssuer returns the CA that has the key, followed by those above it.
 func FindIssuer(authorities pki.Chain, caFile, keyFile string) (issuer pki.Chain, key crypto.Signer, err error) {
 	if key, err = pki.ReadKey("ca_key_file", keyFile); err != nil {
 		return nil, nil, err

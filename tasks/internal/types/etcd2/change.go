@@ -7,7 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/v2client"
 )
 
-// What an answer to a change proves: API 2 answers with HTTP 500 to every failure in the
+// What an answer to a change proves: the v2 API answers with HTTP 500 to every failure in the
 // server. That can be a change that it refused at once, because its members have not been
 // connected for 5 s, as well as one whose outcome it does not know. So a 500 proves
 // nothing. The member list shows what happened, after the time in which the change can
