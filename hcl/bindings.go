@@ -216,6 +216,7 @@ func (v valueSource) RootValue(root string) cty.Value {
 	attrs := val.AsValueMap()
 	attrs["extended"] = cty.BoolVal(slices.ContainsFunc(v.playbook.Playbook.Playbook.Changes, func(c syntax.Change) bool { return c.Kind != syntax.Preset }))
 	attrs["is_extension"] = cty.BoolVal(v.playbook.Playbook.Playbook.Base != nil)
+	attrs["relied_on"] = v.playbook.listReliedOn()
 	attrs["tasks"] = v.playbook.taskNames
 	return cty.ObjectVal(attrs)
 }

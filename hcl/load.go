@@ -192,10 +192,20 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 }
 
 func (p *Playbook) listTaskNames() cty.Value {
-	if len(p.Tasks) == 0 {
+	return toTextList(lists.Map(p.Tasks, func(t *check.Task) string { return t.Name }))
+}
+
+// listReliedOn returns run.relied_on.
+func (p *Playbook) listReliedOn() cty.Value {
+	items := lists.Map(p.Playbook.Playbook.Changes, func(c syntax.Change) string { return c.ReliesOn })
+	return toTextList(lists.Without(items, ""))
+}
+
+func toTextList(texts []string) cty.Value {
+	if len(texts) == 0 {
 		return cty.ListValEmpty(cty.String)
 	}
-	return cty.ListVal(lists.Map(p.Tasks, func(t *check.Task) cty.Value { return cty.StringVal(t.Name) }))
+	return cty.ListVal(lists.Map(texts, cty.StringVal))
 }
 
 // listPlanWarnings returns the findings that a plan repeats, with those of the called playbooks.

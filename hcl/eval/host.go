@@ -105,6 +105,7 @@ var (
 		"rehearsal":    cty.Bool,
 		"extended":     cty.Bool,
 		"is_extension": cty.Bool,
+		"relied_on":    cty.List(cty.String),
 		"tasks":        cty.List(cty.String),
 	})
 

@@ -23,7 +23,7 @@ func Names() []Name {
 		{"target", "host", "In a task with on or on_each: the host that the task runs on."},
 		{"self", "object with the results of its type", "In a postcondition and in until of a retry block: the results of the task itself."},
 		{"error.task, error.message", "string", "In a rescue block: the name of the task that failed, and its error message."},
-		{"run", eval.TypeText(eval.RunType), "The current run: its ID, its start time, the user who started it, whether it is a rehearsal or a reproduction, whether a site playbook extends this playbook (is_extension) and has added, changed or dropped tasks (extended), and the names of its tasks. They stay the same when the run is resumed."},
+		{"run", eval.TypeText(eval.RunType), "The current run: its ID, its start time, the user who started it, whether it is a rehearsal or a reproduction, whether a site playbook extends this playbook (is_extension) and has added, changed or dropped tasks (extended), the tasks and phases that it changes or adds a step after (relied_on, such as task.old), and the names of its tasks. They stay the same when the run is resumed."},
 		{"path.playbook", "string", "The absolute path of the directory that has the file with this expression. A site playbook and its base can have different ones."},
 	}
 }

@@ -167,7 +167,8 @@ func (x *extension) placeTask(t *Task) {
 		}
 	}
 	*list = slices.Insert(*list, i, t)
-	x.recordChange(Change{Kind: Added, Task: t.Name, What: fmt.Sprintf("%s %s %s", t.typeAndName(), e.Name, t.Anchor.Task), Range: t.Range})
+	what := fmt.Sprintf("%s %s %s", t.typeAndName(), e.Name, t.Anchor.Task)
+	x.recordChange(Change{Kind: Added, Task: t.Name, What: what, Range: t.Range, ReliesOn: t.Anchor.reliesOn("task")})
 }
 
 // isPlacedAfter reports whether this site placed t after the task of that name,
@@ -232,7 +233,7 @@ func (x *extension) applyOverride(o *Override) {
 		t.Retry = o.Retry
 	}
 	(*list)[i] = &t
-	x.recordChange(Change{Kind: Changed, Task: t.Name, What: t.typeAndName() + ": " + o.ChangedNames(), Range: o.Range})
+	x.recordChange(Change{Kind: Changed, Task: t.Name, What: t.typeAndName() + ": " + o.ChangedNames(), Range: o.Range, ReliesOn: "task." + t.Name})
 }
 
 // replaceArgument replaces one argument.

@@ -257,6 +257,17 @@ type Change struct {
 	What  string // `exec "silence" before old`
 	Why   string // the reason of a drop; "" for other kinds
 	Range hcl.Range
+	// ReliesOn is the item of the base that has to run for the change to work as written, such as "task.old": the task
+	// that is changed, or the task or phase that an added task follows. It is "" for other changes.
+	ReliesOn string
+}
+
+// reliesOn returns Change.ReliesOn for what is placed by the anchor. root is "task" or "phase".
+func (a *Anchor) reliesOn(root string) string {
+	if a.Before {
+		return ""
+	}
+	return root + "." + a.Task
 }
 
 // typeAndName names a task in a list of changes: `exec "silence"`.

@@ -83,7 +83,8 @@ func (x *extension) insertPhase(ph *Phase) {
 	c.Tasks, c.Rescue, c.Always = slices.Clone(ph.Tasks), slices.Clone(ph.Rescue), slices.Clone(ph.Always)
 	x.out.Phases = slices.Insert(x.out.Phases, i, &c)
 	for _, t := range ph.All() {
-		x.recordChange(Change{Kind: Added, Task: t.Name, Range: t.Range, What: fmt.Sprintf("%s in phase %s, %s %s", t.typeAndName(), ph.Name, ph.Anchor.Expr.Name, ph.Anchor.Task)})
+		what := fmt.Sprintf("%s in phase %s, %s %s", t.typeAndName(), ph.Name, ph.Anchor.Expr.Name, ph.Anchor.Task)
+		x.recordChange(Change{Kind: Added, Task: t.Name, Range: t.Range, What: what, ReliesOn: ph.Anchor.reliesOn("phase")})
 	}
 }
 

@@ -22,7 +22,7 @@ const longestOwn = 60
 // added. Nothing says that these are harmless, so each is named.
 func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	added := slices.ContainsFunc(w.program.Changes, func(c engine.SiteChange) bool { return c.Kind == "added" && c.Task == "task."+t.Name })
-	what := secret.Mask(prose.OneLine(e.Summary)) // once it is cut, a secret may not observation like one
+	what := secret.Mask(prose.OneLine(e.Summary)) // once it is cut, a secret may not look like one
 	what = prose.Shorten(what, longestOwn)
 	switch {
 	case t.Type.Opaque && e.Effect == engine.Read:

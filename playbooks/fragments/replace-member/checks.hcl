@@ -34,6 +34,11 @@ task "assert" "lets_us_ask" {
   error_message = "Cannot determine whether ${var.failed.name} has failed: it answers, but refuses the certificate or credentials (`etcdplay check` shows why). Correct these, or use --var even_if_healthy=true to replace it anyway."
 }
 
+task "assert" "extension_fits_order" {
+  condition     = !local.can_add_first || !(contains(run.relied_on, "task.old") || contains(run.relied_on, "phase.remove"))
+  error_message = "Your extension changes the task old, or has a step that follows it. But ${var.failed.name} is healthy, so that task is skipped, and the member is removed last. Move a condition to the task before, and a step behind task.proof. To remove the member first, use --var add_first=false."
+}
+
 task "assert" "quorum_without_it" {
   locked        = true
   condition     = etcd::without(task.before_health.members, [local.old.id]).may_stop || local.can_add_first

@@ -261,8 +261,12 @@ func (n *Names) Replace(text string) string {
 func (n *Names) at(text string, i int) string {
 	for _, name := range n.byFirst[lower(text[i])] {
 		end := i + len(name)
-		if end <= len(text) && strings.EqualFold(text[i:end], name) &&
-			(i == 0 || isApart(text[i-1], text[i], len(name))) && (end == len(text) || isApart(text[end], text[end-1], len(name))) {
+		if end > len(text) || !strings.EqualFold(text[i:end], name) {
+			continue
+		}
+		beginsWord := i == 0 || isApart(text[i-1], text[i], len(name))
+		endsWord := end == len(text) || isApart(text[end], text[end-1], len(name))
+		if beginsWord && endsWord {
 			return name
 		}
 	}

@@ -94,7 +94,8 @@ func (a *axis) setWidths() {
 	sum := 0.0
 	for i := range a.stretches {
 		s := &a.stretches[i]
-		if s.W = each; !s.quiet {
+		s.W = each
+		if !s.quiet {
 			s.W = max(leastWidth, (100-each*float64(quiet))*float64(s.to.Sub(s.from))/float64(total))
 		}
 		sum += s.W
@@ -154,10 +155,11 @@ func (a *axis) ticks() []tick {
 		if k.Left {
 			room -= tickGap
 		}
-		if room < tickGap || k.Left && !first {
+		if room < tickGap || (k.Left && !first) {
 			return
 		}
-		if last = x; first && a.clock {
+		last = x
+		if first && a.clock {
 			last += dateGap
 		}
 		k.Text = a.label(t, step, first)

@@ -54,7 +54,8 @@ func runLevels(r *runs.Record, planned world.Budget) []level {
 		from := p.At
 		var now *world.Budget
 		if i == 0 && len(r.Budgets) > 0 {
-			if now = &planned; !planned.Known {
+			now = &planned
+			if !planned.Known {
 				now = &r.Budgets[0].Budget
 			}
 		}

@@ -52,7 +52,8 @@ func (p promise) Class() string {
 // stepPromises compares what a step has changed with its plan.
 func stepPromises(s *step, r *runs.Record) []promise {
 	p := s.Plan
-	if !s.changes() || p.Perhaps || p.Skipped || p.Adapts || p.Place != engine.InPhase {
+	isCertain := !p.Perhaps && !p.Skipped && !p.Adapts && p.Place == engine.InPhase
+	if !s.changes() || !isCertain {
 		return nil
 	}
 	var out []promise
@@ -93,7 +94,8 @@ func tookAsExpected(expected float64, took time.Duration) bool {
 
 // differences returns the attributes that were known in the plan and came out otherwise.
 func differences(planned, real cty.Value) []promise {
-	if planned.IsMarked() || !planned.IsKnown() || planned.IsNull() || !planned.Type().IsObjectType() || !real.Type().IsObjectType() {
+	isShown := !planned.IsMarked() && planned.IsKnown() && !planned.IsNull()
+	if !isShown || !planned.Type().IsObjectType() || !real.Type().IsObjectType() {
 		return nil
 	}
 	var out []promise

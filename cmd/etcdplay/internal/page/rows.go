@@ -112,7 +112,8 @@ func newDiff(d *planfile.Diff) diffView {
 		case '-':
 			l.Class = "del"
 		case '@':
-			if l.Class = "hunk"; len(v.Lines) == 0 {
+			l.Class = "hunk"
+			if len(v.Lines) == 0 {
 				continue
 			}
 		}
@@ -294,8 +295,11 @@ func (b *rowBuilder) addRecord(r *row, s *step) {
 	r.Open = r.Outcome.Class == "fail"
 	if last.Status != "" && last.Status != runs.Skipped {
 		r.Took = span(s.took())
-		if p := s.Plan; p != nil && p.Expected != nil && (s.changes() || p.Expected.Seconds >= 1 || !tookAsExpected(p.Expected.Seconds, s.took())) {
-			r.Expected = span(seconds(p.Expected.Seconds))
+		if p := s.Plan; p != nil && p.Expected != nil {
+			isQuickReading := !s.changes() && p.Expected.Seconds < 1 && tookAsExpected(p.Expected.Seconds, s.took())
+			if !isQuickReading {
+				r.Expected = span(seconds(p.Expected.Seconds))
+			}
 		}
 	}
 	if len(s.Tries) > 1 || last.Message != "" {

@@ -78,7 +78,8 @@ func plannedLevels(slots []slot, before world.Budget, end time.Time) []level {
 	}
 	levels = slices.CompactFunc(levels, func(a, b level) bool { return a.Budget == b.Budget })
 	for i := range levels {
-		if levels[i].to = end; i+1 < len(levels) {
+		levels[i].to = end
+		if i+1 < len(levels) {
 			levels[i].to = levels[i+1].from
 		}
 	}

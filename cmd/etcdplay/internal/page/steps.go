@@ -79,7 +79,8 @@ func newTree(plan *planfile.Plan, run *runs.Record) *tree {
 	}
 	for _, st := range run.Stages {
 		if g := t.phases[runs.CallPath(st.Key)+st.Name]; g != nil {
-			if g.state = st.State; st.State == "failed" {
+			g.state = st.State
+			if st.State == "failed" {
 				g.failures++
 			}
 		}
@@ -254,5 +255,8 @@ func (s *step) willChange() bool { return s.willRun() && s.changes() && s.Plan.N
 // mayChange reports whether that depends on what the run finds.
 func (s *step) mayChange() bool {
 	p := s.Plan
-	return p != nil && p.Perhaps && !p.Skipped && p.Needed && p.Place != engine.InRescue && s.changes()
+	if p == nil || p.Skipped || p.Place == engine.InRescue {
+		return false
+	}
+	return p.Perhaps && p.Needed && s.changes()
 }

@@ -85,7 +85,8 @@ func (s *Stage) task(t *engine.Task, base string) *engine.Task {
 // apply makes the change of a task in the way in which it was made, or not made, in the other run.
 func (s *Stage) apply(ctx context.Context, base string, h conn.Host, apply func(context.Context, conn.Host) error) error {
 	isThis := func(x Step) bool {
-		return runs.WithoutKeys(x.Task) == base && s.hasStarted(x.Task) && (x.Host == "" || h == nil || x.Host == h.Name())
+		isOnHost := x.Host == "" || h == nil || x.Host == h.Name()
+		return runs.WithoutKeys(x.Task) == base && s.hasStarted(x.Task) && isOnHost
 	}
 	if i := slices.IndexFunc(s.Stop.Begun, isThis); i >= 0 {
 		if !s.Unsent {

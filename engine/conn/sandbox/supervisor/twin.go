@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	runjournal "github.com/etcdplay/etcdplay/engine/journal"
 )
 
 // TwinFile has what the hosts of a sandbox have in common with real ones: a TwinHost for each, by
@@ -133,11 +135,7 @@ func SetSpace(dir string) error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(dir, TwinFile)
-	if err := os.WriteFile(file+".new", text, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return runjournal.ReplaceFile(filepath.Join(dir, TwinFile), text)
 }
 
 // FreeBytes returns the space that the real host has left on the file system of p, if its files grow
