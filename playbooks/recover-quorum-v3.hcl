@@ -14,12 +14,8 @@ include "recovery/survivor" {}
 
 locals {
   recovered = task.restore
-  raising   = var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised"
+  raising   = var.keep_revision || var.revision_bump > 0 ? "" : "; the revision is raised"
   hosts     = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
-
-  # The database of a running member does not show whether authentication is enabled.
-  logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
-  clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that authenticate with a password must be restarted afterwards." : ""
 
   version_to_install = task.host_needs.version
 
@@ -66,7 +62,7 @@ phase "choose" {
   include "recovery/questions" {}
 
   task "confirm" "stop" {
-    message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?${local.clients}"
+    message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?"
   }
 
   # Installs user, binary, unit and certificates on a host that lacks them, if the inventory allows it.

@@ -11,7 +11,10 @@
 #   --var snapshot=/PATH      a snapshot or a data directory on this machine, or with HOST:/PATH on a host
 #   --var at=MOMENT           a moment of a continuous backup
 #   --var salvage=HOST        what can be salvaged from the damaged data of a member
-#   none of these             a new snapshot of a member that still runs
+#   none of these             the source that loses least; of a cluster with a quorum, a new snapshot
+#
+# Clients keep running. The restored data gets a higher revision and raft index than they have seen, and new lease IDs.
+# So a watch, a session or a token of the old cluster ends with an error.
 #
 # The cluster stops at the task "halt", after you have confirmed the loss. It serves again after the phase "start",
 # or with quarantine after the phase "open".
@@ -31,7 +34,7 @@ playbook "restore-v3" {
 variable "snapshot" {
   type        = string
   default     = null
-  description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or at:MOMENT. Or a snapshot or a data directory: its path on this machine, or HOST:/PATH. Default: the moment in at, or else a new snapshot from a member that still runs."
+  description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or at:MOMENT. Or a snapshot or a data directory: its path on this machine, or HOST:/PATH. Default: the moment in at. Without at, the source that loses least, or a new snapshot if the cluster has a quorum."
 }
 
 variable "at" {
@@ -95,24 +98,30 @@ include "recovery/rare-options" {}
 
 # local.is_serving is true while a member answers clients. local.tests says that the snapshot gets a test restore:
 # usually if the cluster serves, and the backup has had none.
-# local.bump is added to the revision. local.raises is true if that is done for Kubernetes, and local.raising says so
-# in the headline.
+# local.bump is added to the revision. local.raises is true if that number is derived from the time, as local.index
+# always is. local.raising says so in the headline.
 include "restore-v3/method" {}
 
 headline {
-  text     = "replace the cluster by a new one from ${etcd::describe_source(local.from, task.fetch, task.salvage.revision)}; all later writes are lost${local.raising}${local.remarks}"
+  text     = "replace the cluster by a new one from ${etcd::describe_source(local.from, task.fetch, task.salvage.revision)}; all later writes are lost${local.raising}${local.access_changes}${local.remarks}"
   way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}${local.from.is_new ? ". The new snapshot stays beside it" : ""}${task.before.quorum ? ". Later, undo-restore returns to it" : ""}"
 }
 
 locals {
-  # The source. Its kind is backup, file, moment, salvage or new.
-  from = etcd::restore_source({
+  # The source that the variables name, and the one that is restored. Its kind is backup, file, moment, salvage or new.
+  choice = {
     snapshot               = var.snapshot
     at                     = var.at
     salvage                = var.salvage
     snapshot_on            = var.snapshot_on
     snapshot_from_data_dir = var.snapshot_from_data_dir
-  }, cluster.on, run.rehearsal)
+  }
+  named = etcd::restore_source(local.choice, cluster.on, run.rehearsal)
+  from = (
+    task.best.snapshot == null
+    ? local.named
+    : etcd::restore_source(merge(local.choice, { snapshot = task.best.snapshot }), cluster.on, false)
+  )
 
   # etcd is stopped on all hosts that are not lost.
   lost      = var.lost[*].name
@@ -129,6 +138,8 @@ locals {
   new_data        = "${cluster.data_dir}.restored-${run.id}"
   old_data        = "${cluster.data_dir}.before-${run.id}"
   cluster_id      = task.restore[local.restored[0].name].cluster_id
+
+  access_changes = join("", [for text in task.access.changes : "; ${text}"])
 
   # Only a cluster that serves is brought back.
   may_go_back = task.before.quorum && var.go_back
@@ -147,17 +158,19 @@ phase "evidence" {
   task "etcd_remains" "before" {
     lost          = local.lost
     lost_members  = var.lost_members
-    survivor      = local.from.is_member_data ? local.from.host : null
+    survivor      = local.named.is_member_data ? local.named.host : null
     even_if_other = var.even_if_other
   }
 
   # Refuses if a host does not answer or cannot run etcd, or if the cluster has a quorum and even_if_healthy is not set.
   # With var.prepare_hosts, a host may lack etcd.
   # task.settings and task.data are etcd's settings and old data on each host, and local.left sums up that data.
-  # local.configured names the hosts that have the settings of a member.
+  # local.configured names the hosts that have the settings of a member. local.own_data omits other clusters.
   include "restore-v3/checks" {}
 
-  # task.fetch gets a backup or a moment, and task.salvage salvages, into the state directory of this machine.
+  # task.best chooses the source if none is named. task.fetch gets a backup or a moment, task.salvage salvages, and
+  # task.replay applies the WAL of a data directory, each into the state directory of this machine.
+  # local.offered describes a snapshot that exists already.
   # local.saver has the host for a new snapshot. local.found is the snapshot's path, checksum and revision, on the host
   # local.sender. local.unhashed says that etcd's own checksum is missing. local.next_server is the etcd version to run.
   include "restore-v3/source" {}
@@ -165,6 +178,14 @@ phase "evidence" {
   # local.data_loss is the writes that the snapshot lacks, with the warning and the answer for the confirmation.
   # local.remarks names other sources that have more.
   include "restore-v3/loss" {}
+
+  # The restored cluster admits the inventory's credentials, and is as closed as the inventory and the old cluster are.
+  task "etcd_restore_access" "access" {
+    auth_enabled  = local.offered.auth_enabled
+    user_names    = local.offered.user_names
+    login_problem = local.offered.login_problem
+    old_hosts     = { for name, d in local.own_data : name => d.index if d.whole || d.locked }
+  }
 }
 
 phase "prepare" {
@@ -218,6 +239,10 @@ phase "prepare" {
     initial_cluster_token = local.token
     revision_bump         = local.bump
     mark_compacted        = local.bump > 0
+    renew_leases          = !var.keep_revision
+    raft_index            = local.index
+    users_from            = task.access.users_from
+    set_login             = task.access.set_login
     last_revision         = local.raises && !task.before.quorum ? local.left.highest : null # or it changes after the plan
     server_version        = local.next_server
     skip_hash_check       = local.unhashed
@@ -238,8 +263,8 @@ phase "prepare" {
 }
 
 phase "agree" {
-  # Asks first if the backup may be the wrong one, if salvaged data lacks writes, or if another cluster or TLS would be
-  # lost. local.warnings is what else you have to know, such as clients that need a restart.
+  # Asks first if the backup may be the wrong one, if salvaged data lacks writes, if another cluster or TLS would be lost,
+  # or if authentication changes. local.warnings is what else you have to know, such as a quota that is too small.
   include "restore-v3/questions" {}
 
   # If no member serves, all questions are asked before the copy, so that nobody has to wait for it.
@@ -325,9 +350,10 @@ phase "replace" {
       source   = "undo-restore.hcl"
       way_back = "return to the old cluster"
       with = {
-        run       = run.id
-        lost      = var.lost
-        endpoints = local.endpoints
+        run           = run.id
+        lost          = var.lost
+        endpoints     = local.endpoints
+        keep_revision = var.keep_revision
         unless_serving = (
           anytrue([for name in local.start_tasks : strcontains(error.task, name)])
           ? []

@@ -1,8 +1,9 @@
 # Returns to the cluster that a restore has replaced.
 #   1. Check that all hosts answer, and that no client has written to the restored cluster.
 #   2. Stop and mask every new member, and check again.
-#   3. Put back the old data and settings on every host.
-#   4. Start the old members.
+#   3. If clients may have used the restored cluster, rebuild the old data with a higher revision.
+#   4. Put back the old data and settings on every host.
+#   5. Start the old members.
 playbook "undo-restore" {
   language    = 1
   version     = "1.0.0"
@@ -10,7 +11,7 @@ playbook "undo-restore" {
 }
 
 headline {
-  text     = local.goes_back ? "return to the cluster that run ${var.run} has replaced" : "make no changes: the old data is still in place"
+  text     = local.goes_back ? "return to the cluster that run ${var.run} has replaced${local.raising}" : "make no changes: the old data is still in place"
   way_back = "the restored data is set aside, not deleted"
 }
 
@@ -23,6 +24,11 @@ variable "lost" {
   type        = list(host)
   default     = []
   description = "Hosts of members that are permanently lost. All other hosts must answer."
+}
+
+variable "keep_revision" {
+  default     = false
+  description = "Put the old data back as it is, even if clients have used the restored cluster. The revision then goes back, and all clients need a restart."
 }
 
 variable "health_timeout" {
@@ -52,6 +58,12 @@ locals {
   goes_back    = task.found.replaced && !local.stays
   loses_writes = !local.is_automatic && length(task.found.writes) > 0
 
+  raising = task.found.rebuilt_from == "" ? "" : "; its revision is raised, and its leases get new IDs"
+
+  # The files with which the old data is rebuilt.
+  database = "${cluster.data_dir}.rebuild-${run.id}.db"
+  raft     = "${cluster.data_dir}.rebuild-${run.id}.raft"
+
   refusal       = concat(task.found.problems, local.loses_writes ? [] : task.found.writes)
   final_refusal = concat(task.final.problems, local.loses_writes ? [] : task.final.writes)
   command = (
@@ -71,10 +83,11 @@ phase "check" {
   description = "Find out whether the old cluster can be brought back. Nothing is changed."
 
   task "etcd_restore_check" "found" {
-    run         = var.run
-    lost        = local.lost
-    client_urls = var.unless_serving
-    endpoints   = var.endpoints
+    run           = var.run
+    lost          = local.lost
+    client_urls   = var.unless_serving
+    endpoints     = var.endpoints
+    keep_revision = var.keep_revision
   }
 
   # This comes before the stop, so that a restored cluster which clients already use keeps serving.
@@ -92,7 +105,7 @@ phase "check" {
 }
 
 phase "stop" {
-  description = "Stop and mask every member, then check its data again."
+  description = "Stop and mask every member, check its data again, and rebuild the old data if clients need that."
   when        = local.goes_back
   on_all      = local.hosts
 
@@ -113,8 +126,10 @@ phase "stop" {
   }
 
   task "etcd_restore_check" "final" {
-    run  = var.run
-    lost = local.lost
+    run           = var.run
+    lost          = local.lost
+    endpoints     = var.endpoints
+    keep_revision = var.keep_revision
   }
 
   task "assert" "still_may_go_back" {
@@ -122,7 +137,41 @@ phase "stop" {
     error_message = "The old cluster was not brought back: ${join("; ", local.final_refusal)}. ${task.final.instead == "" ? local.ways_on : task.final.instead}"
   }
 
-  # No data was changed, so the members are left as they were found.
+  # Clients must not see a revision twice. All members get the most recent old data, edited once.
+  task "etcd_old_data_export" "export" {
+    when     = target.name == task.final.rebuilt_from
+    run      = var.run
+    lost     = local.lost
+    raise_to = task.final.raise_to
+    database = local.database
+    raft     = local.raft
+  }
+
+  task "upload" "send_database" {
+    when      = contains(task.final.rebuilt, target.name) && target.name != task.final.rebuilt_from
+    from      = "${cluster.on[task.final.rebuilt_from].data_dir}.rebuild-${run.id}.db"
+    from_host = task.final.rebuilt_from
+    path      = local.database
+    sha256    = task.export[task.final.rebuilt_from].sha256
+  }
+
+  task "upload" "send_raft" {
+    when      = contains(task.final.rebuilt, target.name) && target.name != task.final.rebuilt_from
+    from      = "${cluster.on[task.final.rebuilt_from].data_dir}.rebuild-${run.id}.raft"
+    from_host = task.final.rebuilt_from
+    path      = local.raft
+  }
+
+  task "etcd_old_data_import" "import" {
+    when     = contains(task.final.rebuilt, target.name)
+    run      = var.run
+    lost     = local.lost
+    raise_to = task.final.raise_to
+    database = local.database
+    raft     = local.raft
+  }
+
+  # The restored data was not changed, so the members are left as they were found.
   rescue {
     task "systemd_unit" "release_new" {
       when       = contains(task.found.unmasked, target.name)
@@ -135,6 +184,18 @@ phase "stop" {
       keep_going = true
       state      = "started"
       wait       = false
+    }
+  }
+
+  always {
+    task "remove" "sent_database" {
+      when = anytrue([for e in task.export : e.status != "skipped"])
+      path = local.database
+    }
+
+    task "remove" "sent_raft" {
+      when = anytrue([for e in task.export : e.status != "skipped"])
+      path = local.raft
     }
   }
 }

@@ -72,12 +72,14 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 				continue
 			}
 		}
-		if err == nil && x.t.Type.Waits(x.plain) {
-			if err = x.t.Type.Await(x.plain, v); errors.Is(err, engine.ErrStop) {
-				return cty.NilVal, err
-			} else if err != nil {
+		waits := x.t.Type.Waits(x.plain)
+		if err == nil && waits {
+			if err = x.t.Type.Await(x.plain, v); err != nil && !errors.Is(err, engine.ErrStop) {
 				err = &notYetError{err, cmp.Or(listProblems(v), err.Error())}
 			}
+		}
+		if waits && errors.Is(err, engine.ErrStop) {
+			return cty.NilVal, err
 		}
 		if err == nil && x.hasUntil() && !x.isUntilLost(v) {
 			err = x.checkUntil(v)

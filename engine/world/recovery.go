@@ -307,7 +307,7 @@ func SameRestore(all []Restoring, used []string) Verdict {
 	digested := lists.Filter(all, func(r Restoring) bool { return r.Digest != "" })
 	if other := lists.Find(digested, func(r Restoring) bool { return r.Digest != digested[0].Digest }); other != nil {
 		q.Holds, q.Text = false, fmt.Sprintf("the restored data on %s differs from that on %s, although both had the same snapshot", other.Host, digested[0].Host)
-		q.Help = "check the disks and the memory of these hosts. Then close this run with " + advice.Inline("abort", "RUN") + ", and restore again"
+		q.Help = "unless the password or the users have changed during the run, check the disks and the memory of these hosts. Then close this run with " + advice.Inline("abort", "RUN") + ", and restore again"
 	}
 	return Verdict{Checks: []Check{q}}
 }

@@ -46,7 +46,7 @@ func Rules() []Rule {
 		{"Q14", "A data directory is replaced only if the new data is complete and the old data can be kept, by a rename on the same file system. " +
 			"Nothing is overwritten, so the old data can be put back."},
 		{"Q15", "All members of a restored cluster are restored from the same snapshot, with the same initial cluster and the same token, which was never used before. " +
-			"Otherwise they would not form one cluster, or could mix with members of the old one. Hosts that can run etcdplay also compute a checksum of restored data above 32 MiB, and these checksums must be equal."},
+			"Otherwise they would not form one cluster, or could mix with members of the old one. Hosts that can run etcdplay also compute a checksum of restored data that was edited or is above 32 MiB, and these checksums must be equal."},
 		{"Q16", "Every member has a name and peer URLs of its own, and its initial cluster matches the member list. " +
 			"Otherwise etcd exits at the start, or the member starts a separate cluster."},
 		{"Q17", "A member of a running cluster is not configured with initial-cluster-state=new, and no new cluster is created where one exists. " +

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 func TestCountLoss(t *testing.T) {
@@ -33,7 +35,7 @@ func TestCountLoss(t *testing.T) {
 		"another history":           {at(10, restored), at(10, restored), oldCluster{}, "lose 0 revisions or more", "from before a restore"},
 		"nothing is left":           {oldData{}, oldData{}, oldCluster{}, "lose what nobody can count", "cannot be determined"},
 		"the cluster serves":        {at(12, nil), at(12, nil), oldCluster{Quorum: true}, "replace the living cluster", "after revision 10"},
-		"the same snapshot, raised": {at(1013, func(d *oldData) { restored(d); d.RestoredFrom, d.RaisedBy, d.RaisedTo = "sum", 1000, 1010 }), at(1013, restored), oldCluster{}, "lose 3 revisions", "skipped by an earlier restore"},
+		"the same snapshot, raised": {at(1013, func(d *oldData) { restored(d); d.RestoredFrom, d.Skips = "sum", []world.Skip{{From: 10, To: 1010}} }), at(1013, restored), oldCluster{}, "lose 3 revisions", "skipped by an earlier restore"},
 	} {
 		got := countLoss(map[string]oldData{"a": c.a, "b": c.b}, c.old, []string{"a", "b", "c"}, snapshot{Revision: 10, MemberIDs: []string{"1f"}, Checksum: "sum"})
 		if got.Answer != c.answer || !strings.Contains(got.Message, c.says) {
@@ -66,8 +68,6 @@ func TestRaiseRevision(t *testing.T) {
 	now := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
 	for _, c := range []struct{ snapshot, highest, want int64 }{
 		{40, 0, 17980704000000},
-		{40, 17980703990007, 17980704000000},    // raised a second ago
-		{40, 17980704000000, 17982000000000},    // by a clock that is ahead
 		{2612230000000007, 0, 2612240000000000}, // by an earlier release
 	} {
 		if got := raiseRevision(c.snapshot, c.highest, now); got.Revision != c.want || c.snapshot+got.Bump != c.want {

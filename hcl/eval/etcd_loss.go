@@ -65,8 +65,8 @@ type oldData struct {
 	MemberIDs    []string `cty:"member_ids"`
 	LogReadable  bool     `cty:"log_readable"`
 	RestoredFrom string   `cty:"restored_from"`
-	RaisedBy     int64    `cty:"raised_by"`
-	RaisedTo     int64    `cty:"raised_to"`
+
+	Skips []world.Skip `cty:"skips" optional:"true"`
 }
 
 // oldCluster is of the results of etcd_remains.
@@ -110,8 +110,7 @@ func countLoss(data map[string]oldData, old oldCluster, members []string, s snap
 		if databases = append(databases, d.database); d.ClusterID != "" && !slices.Contains(ids, d.ClusterID) {
 			ids = append(ids, d.ClusterID)
 		}
-		// The revisions that an earlier restore has skipped were no writes.
-		l.Saved = max(l.Saved, min(s.Revision+d.RaisedBy, d.RaisedTo))
+		l.Saved = max(l.Saved, s.Revision+world.CountSkipped(d.Skips, s.Revision))
 		// A restore gives the members new IDs. After one of another snapshot, the same revision can be another write.
 		if d.RestoredFrom != "" && d.RestoredFrom == s.Checksum || slices.ContainsFunc(d.MemberIDs, func(id string) bool { return slices.Contains(s.MemberIDs, id) }) {
 			l.OtherHistory = false

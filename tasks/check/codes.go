@@ -118,7 +118,7 @@ var codes = []Code{
 	{"simple-tokens", "Authentication is on, with etcd's default tokens. A member forgets them when it restarts, and its clients have to authenticate again.", ""},
 	{"open-to-network", "A member listens for clients at an address other than loopback, and asks for neither a password nor a client certificate. Only a firewall keeps others from writing.", ""},
 	{"ca-key-usage", "The CA of the members' certificates has no key usage extension. etcd accepts that, but strict clients such as Python 3.13 do not.", ""},
-	{"auth-off", "The inventory has credentials, but authentication is off, as after the restore of an older backup. Every client can read and write everything.", ""},
+	{"auth-off", "The inventory has credentials, but authentication is off. Every client can read and write everything.", ""},
 	{"client-certs-off", "The inventory requires client certificates, but a member serves http, or does not ask for a certificate with https.", ""},
 	{"http-open", "The members serve clients with http and https on the same port. Whoever reaches it needs no certificate.", ""},
 	{"even-voters", "With an even number of voters, the cluster tolerates no more failures than with one voter less.", ""},

@@ -73,6 +73,9 @@ func (x *Exposure) Note(b world.Budget, now time.Time) {
 	x.Died = time.Time{}
 }
 
+// EndOutage stops counting the time without a quorum, although it is not known whether the cluster has one.
+func (x *Exposure) EndOutage(now time.Time) { x.Outage.set(false, now) }
+
 // DateChange returns from when on a budget counts that a survey between began and ended has found. A
 // survey waits for a member that has failed, so a failure counts from its beginning, and a recovery from
 // its end. isChange is false if the budget changes nothing of what is measured.

@@ -167,6 +167,9 @@ func (w *Watch) measureSurvey(c *world.Cluster, began time.Time) {
 	if c.Known && w.Exposure.FirstAnswer.IsZero() {
 		w.Exposure.FirstAnswer = w.run.Now()
 	}
+	if !c.Known && c.Refused { // the members may well serve their other clients
+		w.Exposure.EndOutage(began)
+	}
 	budgets := []world.Budget{w.budgetOf(c)}
 	if c.Outage.Known {
 		budgets = slices.Insert(budgets, 0, c.Outage)

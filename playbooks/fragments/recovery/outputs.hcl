@@ -1,7 +1,7 @@
 # The outputs of local.recovered, a task that creates a new cluster. They are null if it is skipped.
 output "revision" {
   value       = local.recovered.revision
-  description = "The revision that the cluster started with: that of the survivor's database, unless it was raised."
+  description = "The revision that the cluster started with. With keep_revision, it is that of the survivor's database."
 }
 
 output "lost_revisions" {
@@ -16,17 +16,17 @@ output "not_counted" {
 
 output "clients" {
   value       = local.recovered.clients
-  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
+  description = "What to do about clients that have sessions of the old cluster; null if these have ended."
 }
 
 output "authentication" {
   value       = local.recovered.authentication
-  description = "What to do if the cluster had authentication, but it is off in the recovered data; else null."
+  description = "How the users differ from those of the old cluster; null if they do not."
 }
 
 output "watchers" {
   value       = local.recovered.watchers
-  description = "What to do about clients that continue to watch; null if none are known."
+  description = "What to do about clients that continue to watch; null if the revision was raised above theirs."
 }
 
 output "space" {

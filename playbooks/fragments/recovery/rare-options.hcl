@@ -25,12 +25,12 @@ variable "quarantine" {
 
 variable "revision_bump" {
   default     = 0
-  description = "Raise the revision by this number and mark all earlier revisions as compacted, so that clients never see the revision go back. 1000000000 covers a week at 1,500 writes per second. Required if clients that watch continue to run. With 0, it is raised only if the snapshot has Kubernetes keys, by an amount calculated from the current time."
+  description = "Raise the revision by this number, and mark all earlier revisions as compacted. It has to be above the number of writes since the snapshot. With 0, the new revision is derived from the time, and has 14 digits."
 }
 
 variable "keep_revision" {
   default     = false
-  description = "Do not raise the revision, even if the snapshot has Kubernetes keys. API servers then give wrong answers until they are restarted."
+  description = "Keep the revision and the lease IDs of the snapshot. Clients that keep running then miss changes and may share a lock, so restart them all."
 
   validation {
     condition     = !var.keep_revision || var.revision_bump == 0

@@ -9,7 +9,7 @@ locals {
 
   always_tested = (
     local.from.moment != null ? "it was chosen with the variable at" :
-    !coalesce(local.offered.hashed, true) ? "it has no checksum" : ""
+    !coalesce(local.offered.hashed, true) || task.replay.path != null ? "it has no checksum" : ""
   )
   is_serving = task.before.quorum || length(concat(task.before.serving, task.before.other_ids)) > 0
   tests      = local.always_tested != "" || (local.is_serving && !local.was_tested)
@@ -22,22 +22,18 @@ locals {
   )
 }
 
-# Kubernetes continues to watch from the last revision that it saw, so the new cluster has to begin above it.
+# Clients continue from the last revision that they saw, and their simple tokens have a raft index. So the new cluster has
+# to begin above both.
 locals {
-  raise     = etcd::raise_revision(local.found.revision, max(local.left.highest, local.data_loss.highest), run.started_at)
-  may_raise = !var.keep_revision && var.revision_bump == 0
-  raises    = local.may_raise && local.found.kubernetes
-  bump      = local.raises ? local.raise.bump : var.revision_bump
-  too_low   = var.revision_bump > 0 && var.revision_bump <= local.raise.behind
-  raising = (
-    !local.may_raise ? "" :
-    local.from.is_new ? "; with Kubernetes keys, the revision is raised" :
-    local.found.kubernetes ? "; the revision is raised for Kubernetes" : ""
-  )
+  raise   = etcd::raise_revision(local.found.revision, max(local.left.highest, local.data_loss.highest), run.started_at)
+  index   = etcd::raise_revision(local.found.revision, max(0, [for d in task.data : d.index]...), run.started_at).revision
+  raises  = !var.keep_revision && var.revision_bump == 0
+  bump    = local.raises ? local.raise.bump : var.revision_bump
+  too_low = var.revision_bump > 0 && var.revision_bump <= local.raise.behind
+  raising = local.raises ? "; the revision is raised" : ""
   advice = (
-    local.raises ? "The snapshot has Kubernetes keys: the revision is raised, so that watchers read everything again." :
     local.too_low ? "revision_bump is too small: clients have seen higher revisions, and would miss changes." :
-    local.found.kubernetes && var.keep_revision ? "With keep_revision, Kubernetes misses changes until it is restarted." :
+    var.keep_revision ? "With keep_revision, clients miss changes and may share a lock until they are restarted." :
     ""
   )
 }

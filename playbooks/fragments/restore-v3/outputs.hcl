@@ -14,18 +14,18 @@ output "not_counted" {
 }
 
 output "clients" {
-  value       = local.clients == "" ? null : "Restart all clients that authenticate with a password: the cluster does not answer requests with their old tokens."
-  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
+  value       = var.keep_revision ? "Restart all clients that hold a lock or a lease: with keep_revision, the leases of the snapshot are valid again." : null
+  description = "What to do about clients that have sessions of the old cluster; null if these have ended."
 }
 
 output "authentication" {
-  value       = local.open == "" ? null : local.open
-  description = "What to do if the cluster had authentication, but it is off in the snapshot; else null."
+  value       = length(task.access.changes) == 0 ? null : "Logins have changed: ${join("; ", task.access.changes)}."
+  description = "How the users differ from those of the snapshot or of the old cluster; null if they do not."
 }
 
 output "watchers" {
-  value       = !local.found.kubernetes || local.bump > 0 && !local.too_low ? null : "The snapshot had Kubernetes keys, and its revision was not raised above that of the old cluster. Restart all API servers, then controller managers, schedulers and kubelets: their caches are from the old cluster."
-  description = "What to do about clients that continue to watch; null if none are known."
+  value       = var.keep_revision || local.too_low ? "The revision was not raised above that of the old cluster. Restart all clients that watch keys: their caches are from the old cluster.${local.found.kubernetes ? " Begin with the API servers, then restart controller managers, schedulers and kubelets." : ""}" : null
+  description = "What to do about clients that continue to watch; null if the revision was raised above theirs."
 }
 
 output "space" {

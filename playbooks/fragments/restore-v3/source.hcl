@@ -1,23 +1,28 @@
 # Gets the snapshot that local.from describes, and reads it. For a new snapshot, it only chooses the member.
 locals {
   # The results of a skipped task are null. So local.offered has only nulls for a new snapshot.
-  snapshot_host = var.snapshot_on != null || local.from.named_host == "" ? var.snapshot_on : host[local.from.named_host]
-  snapshot_path = var.salvage != null ? task.salvage.path : local.from.is_fetched ? task.fetch.path : local.from.path
-  offered       = merge(local.snapshot_host == null ? task.offered_here : task.offered_there, { taken = task.fetch.taken })
+  given_host    = local.from.host == null ? null : host[local.from.host]
+  snapshot_host = task.replay.path == null ? local.given_host : null
+  snapshot_path = (
+    var.salvage != null ? task.salvage.path :
+    local.from.is_fetched ? task.fetch.path :
+    task.replay.path != null ? task.replay.path :
+    local.from.path
+  )
+  offered = merge(local.snapshot_host == null ? task.offered_here : task.offered_there, { taken = task.fetch.taken })
 
   # The member that a new snapshot is taken from, and the host that has the snapshot; null for this machine.
   saver      = [for h in local.reachable : h if h.name == task.member.host]
-  sender     = local.from.is_new ? local.saver[0].name : local.from.host
+  sender     = local.from.is_new ? local.saver[0].name : task.replay.path == null ? local.from.host : null
   saved_file = "${cluster.on[coalesce(local.sender, "localhost")].data_dir}.snapshot-${run.id}.db"
 
   # The snapshot, whatever its source.
   found = {
-    path         = coalesce(local.offered.path, local.saved_file)
-    sha256       = coalesce(local.offered.sha256, task.save.sha256)
-    revision     = coalesce(local.offered.revision, task.save.revision)
-    size         = coalesce(local.offered.size, task.save.size)
-    auth_enabled = coalesce(local.offered.auth_enabled, task.save.auth_enabled)
-    kubernetes   = coalesce(local.offered.kubernetes, task.save.kubernetes)
+    path       = coalesce(local.offered.path, local.saved_file)
+    sha256     = coalesce(local.offered.sha256, task.save.sha256)
+    revision   = coalesce(local.offered.revision, task.save.revision)
+    size       = coalesce(local.offered.size, task.save.size)
+    kubernetes = coalesce(local.offered.kubernetes, task.save.kubernetes)
   }
   unhashed = var.snapshot_from_data_dir || !coalesce(local.offered.hashed, true)
 
@@ -27,12 +32,20 @@ locals {
   next_server        = local.installs_version ? local.version_to_install : local.server
 }
 
+task "etcd_best_source" "best" {
+  when       = local.named.is_new && var.snapshot_on == null && !task.before.quorum
+  cluster_id = local.old_id
+  running    = anytrue([for d in local.own_data : d.locked])
+  revision   = task.before.revision
+  stopped    = { for name, d in local.own_data : name => d.revision + max(d.ahead, 0) if d.usable }
+}
+
 # A caller may know the snapshot only during the run. So both conditions repeat their when, or the plan would refuse.
 task "assert" "one_source" {
   when = local.from.moment != null
   condition = (
     local.from.moment == null
-    || ((var.snapshot == null || var.at == null) && local.snapshot_host == null && !var.snapshot_from_data_dir)
+    || ((var.snapshot == null || var.at == null) && local.given_host == null && !var.snapshot_from_data_dir)
   )
   error_message = "at builds its own snapshot from the continuous backup. Leave out snapshot, snapshot_on and snapshot_from_data_dir, or leave out at."
 }
@@ -70,6 +83,12 @@ task "etcd_backup_fetch" "fetch" {
   allow_doubts   = true
 }
 
+task "etcd_wal_replay" "replay" {
+  when = !var.snapshot_from_data_dir && local.from.kind == "file"
+  host = local.from.host
+  path = coalesce(local.from.path, local.file)
+}
+
 task "etcd_snapshot_status" "offered_here" {
   when            = !local.from.is_new && local.snapshot_host == null
   on              = localhost
@@ -93,5 +112,5 @@ task "assert" "somebody_to_save" {
 
 task "etcd_snapshot_member" "member" {
   when  = local.from.is_new
-  hosts = local.snapshot_host == null ? task.before.running : [local.from.host]
+  hosts = local.given_host == null ? task.before.running : [local.from.host]
 }

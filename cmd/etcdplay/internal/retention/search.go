@@ -105,6 +105,7 @@ var (
 		`(?:before|before-start|originals|package|removed|replaced|restored|stray|undone)-/`,
 		`undone-[0-9]{8}T[0-9]{6}Z-[0-9a-f]+-by-/`,
 		`(?:restore-point|undone-settings)-/\.json`,
+		`rebuild-/\.(?:db|raft|former\.db)`,
 		`snapshot-/\.db(?:\.json|\.trial\.json)?`,
 		`half-made-/-[0-9a-f]{8}`,
 		`(?:.*\.)?etcdplay\./\.(?:new|new\.all|part|trial|removing)`,

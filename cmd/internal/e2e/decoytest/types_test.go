@@ -29,7 +29,8 @@ var withoutRequests = strings.Fields(`
 	etcd_certificates etcd_host etcd_peers etcd_peer_ports etcd_attempt etcd_srv etcd_discovery
 	etcd_needs etcd_install etcd_installed etcd_upgrade_check etcd_program_send etcd_program
 	etcd_backup_begin etcd_backup_store etcd_backup_prune etcd_backup_done etcd_backup_remove
-	etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_restore etcd_survivor etcd_salvage`)
+	etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_restore etcd_survivor etcd_salvage
+	etcd_best_source etcd_wal_replay etcd_restore_access etcd_old_data_export etcd_old_data_import`)
 
 type arguments = map[string]cty.Value
 

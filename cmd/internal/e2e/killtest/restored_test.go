@@ -1,8 +1,11 @@
 package killtest
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -19,7 +23,7 @@ import (
 // disturbed.
 type restoredEnding struct {
 	Members []string          // name, URLs and vote
-	Hash    map[string]uint32 // HashKV by host, at the revision of the data that stays
+	Hash    map[string]uint32 // by host, of the keys up to the revision of the data that stays
 	Same    bool              // and at the last revision they are equal
 	Lost    int64             // revisions, of those that were before
 	Keys    int64             // all there are
@@ -80,19 +84,11 @@ func (r *restoring) end(data map[string]uint64, known map[string]bool) (e restor
 				return e, err
 			}
 		}
-		for _, look := range []struct {
-			at int64
-			to func(uint32)
-		}{
-			{r.revision, func(hash uint32) { e.Hash[h.Name] = hash }},
-			{r.last - e.Lost, func(hash uint32) { last[hash] = true }},
-		} {
-			hash, err := c.HashKV(r.s.context(), h.ClientURL(), look.at)
-			if err != nil {
-				return e, err
-			}
-			look.to(hash.Hash)
+		all, err := c.Get(r.s.context(), "", clientv3.WithPrefix())
+		if err != nil {
+			return e, err
 		}
+		e.Hash[h.Name], last[sumKeys(all.Kvs, r.last)] = sumKeys(all.Kvs, r.revision), true
 		host, err := r.s.box.Host(r.s.context(), h.Name)
 		if err != nil {
 			return e, err
@@ -118,12 +114,23 @@ func (r *restoring) holds(c *clientv3.Client, e *restoredEnding) error {
 		e.Members = append(e.Members, r.named(fmt.Sprintf("%s %v %v learner=%v", x.Name, x.PeerURLs, x.ClientURLs, x.IsLearner)))
 	}
 	slices.Sort(e.Members)
-	all, err := c.Get(r.s.context(), "", clientv3.WithPrefix(), clientv3.WithCountOnly())
-	if err != nil {
-		return err
+	all, err := c.Get(r.s.context(), "", clientv3.WithLastRev()...)
+	if err != nil || len(all.Kvs) == 0 {
+		return cmp.Or(err, errors.New("the cluster has no keys"))
 	}
-	e.Lost, e.Keys = r.last-all.Header.Revision, all.Count
+	e.Lost, e.Keys = r.last-all.Kvs[0].ModRevision, all.Count
 	return nil
+}
+
+// sumKeys stands in for HashKV, which cannot look behind the compaction of a restore.
+func sumKeys(all []*mvccpb.KeyValue, upTo int64) uint32 {
+	sum := crc32.NewIEEE()
+	for _, kv := range all {
+		if kv.ModRevision <= upTo {
+			fmt.Fprintf(sum, "%q %q %d %d %d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version)
+		}
+	}
+	return sum.Sum32()
 }
 
 // files looks for the directory that was the member's data, and for what is left

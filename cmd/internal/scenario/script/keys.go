@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
@@ -138,6 +139,9 @@ func compareHashes(ctx context.Context, c *clientv3.Client, urls []string) error
 	var hashes []uint32
 	for _, url := range urls {
 		h, err := c.HashKV(ctx, url, now.Header.Revision)
+		if errors.Is(err, rpctypes.ErrCompacted) { // as after a restore: etcd 3.4 hashes that revision only as the present one
+			h, err = c.HashKV(ctx, url, 0)
+		}
 		for ; err != nil; h, err = c.HashKV(ctx, url, now.Header.Revision) {
 			if !engine.Sleep(ctx, 100*time.Millisecond) {
 				return fmt.Errorf("HashKV of %s: %w", url, errors.Join(ctx.Err(), err))

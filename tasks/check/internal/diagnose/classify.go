@@ -60,6 +60,7 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 		m.Stored.Known = true
 	} else if d := h.Data; d != nil {
 		m.Stored = world.Data{Known: true, Present: d.Exists, Member: d.Member, Cluster: d.Cluster}
+		m.Skips = d.Skips
 	}
 	return m
 }

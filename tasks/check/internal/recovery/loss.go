@@ -37,7 +37,13 @@ func (v view) countLossOfNewCluster(source *Machine) int64 {
 			highest = max(highest, m.Copy.Revision)
 		}
 	}
-	return world.LostRevisions(highest, source.Copy.Revision)
+	var skipped int64
+	for _, m := range v.Machines {
+		if m.Copy.Revision > 0 { // else its data is of another cluster
+			skipped = max(skipped, world.CountSkipped(m.Skips, source.Copy.Revision))
+		}
+	}
+	return world.LostRevisions(highest, source.Copy.Revision+skipped)
 }
 
 func hasLostWrites(m *Machine) bool { return m.HasLostWrites }

@@ -56,7 +56,7 @@ func (w *membersWatch) look(ctx context.Context, l engine.Look) (all engine.Head
 	}
 	c := acc.SurveyWithRetries(ctx, 1, 1)
 	awaited := w.listAwaited(l, &c)
-	if len(awaited) == 0 {
+	if len(awaited) == 0 || c.Refused { // a member that refuses a login has loaded its data
 		return all
 	}
 	leader := readLeaderView(ctx, acc, &c)
@@ -88,7 +88,7 @@ func (w *membersWatch) listAwaited(l engine.Look, c *world.Cluster) (awaited []*
 	for _, m := range members {
 		isCalled := func(name string) bool { return m.Host == name || m.ID == memberlist.CanonicalID(name) }
 		isNamed := len(w.names) == 0 || slices.ContainsFunc(w.names, isCalled)
-		if !isNamed || m.CaughtUp().Holds {
+		if !isNamed || m.Refused || m.CaughtUp().Holds {
 			continue
 		}
 		key := cmp.Or(m.Host, m.ID)

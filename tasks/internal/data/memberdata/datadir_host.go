@@ -120,6 +120,9 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	snapDir := filepath.Join(member, "snap")
 	h.Snap = newestSnap(snapDir, math.MaxUint64)
 	h.Outline = ReadOutline(filepath.Join(snapDir, "db"))
+	if h.Outline != nil {
+		h.Skips = h.Outline.skips
+	}
 	var problems []string
 	hasCrashed := false
 	for _, part := range []struct{ verb, path, damaged string }{

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 )
 
 // An etcd that waits for a quorum answers nobody, and has its database locked, so that bbolt does not
@@ -68,6 +69,9 @@ func ReadOutline(file string) (o *Outline) {
 	visit(buckets["meta"], func(name, value []byte) bool {
 		if string(name) == "consistent_index" {
 			o.Applied = binary.BigEndian.Uint64(value)
+		}
+		if string(name) == renewal.SkipsEntry {
+			o.skips = renewal.ParseSkips(value)
 		}
 		return true
 	})

@@ -58,6 +58,8 @@ type Observation struct {
 	// RaisedBy is the revision_bump of the restore that made the data, and RaisedTo the revision after it.
 	RaisedBy int64 `json:"raised_by,omitempty"`
 	RaisedTo int64 `json:"raised_to,omitempty"`
+	// Skips are those of all restores that the database records. They are read even while it is locked.
+	Skips []world.Skip `json:"skips,omitempty"`
 
 	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
 	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
@@ -117,6 +119,7 @@ type Outline struct {
 	Members  []OutlineMember `json:"members"`
 	LastPut  *examine.Write  `json:"last_put,omitempty"` // nil if it has no key
 	HasAlarm bool            `json:"has_alarm,omitempty"`
+	skips    []world.Skip
 	// KeysHash is Observation.KeysHash for a small database that etcd has locked. It is reliable only without a quorum.
 	KeysHash string `json:"keys_hash,omitempty"`
 }

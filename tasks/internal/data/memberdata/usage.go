@@ -13,6 +13,8 @@ type Usage struct {
 	Revocations int64 `json:"revocations"`
 	HadLeader   bool  `json:"had_leader"`
 	Revision    int64 `json:"revision"` // of the database; 0 if that cannot be read
+	// ClientURLs are those that any member has published. A member does that after each start, before it serves.
+	ClientURLs []string `json:"client_urls,omitempty"`
 
 	End oldcluster.Position `json:"end"` // of the entries that were counted
 }

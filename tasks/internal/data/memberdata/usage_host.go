@@ -5,6 +5,7 @@ package memberdata
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 )
@@ -98,10 +100,15 @@ var harmlessFields = []protoreflect.Name{
 func (u *Usage) count(data []byte) {
 	u.HadLeader = true // a restore writes only changes of the members
 	if isInternalV2Request(data) {
+		const valueField = 4
+		var member struct{ ClientURLs []string }
+		_ = json.Unmarshal(dbcheck.FieldOf(data, valueField), &member) // most such requests publish no member
+		u.ClientURLs = lists.AppendNew(u.ClientURLs, member.ClientURLs...)
 		return
 	}
 	var r etcdserverpb.InternalRaftRequest
 	err := proto.Unmarshal(data, &r)
+	u.ClientURLs = lists.AppendNew(u.ClientURLs, r.GetClusterMemberAttrSet().GetMemberAttributes().GetClientUrls()...)
 	isWrite := err != nil || len(r.ProtoReflect().GetUnknown()) > 0
 	for field := range r.ProtoReflect().Range {
 		isWrite = isWrite || !slices.Contains(harmlessFields, field.Name())

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
@@ -144,7 +145,7 @@ func HasConfirmedLaterWrites(l engine.Look) bool {
 
 // preliminaries begin the confirmations that come before the one about lost writes. Any other answer counts, since a
 // site's playbook may have a text of its own.
-var preliminaries = []string{"use backup ", "use revision ", "replace cluster ", "restore with http", v2data.Confirmation}
+var preliminaries = []string{"use backup ", "use revision ", "replace cluster ", "restore with http", v2data.Confirmation, accounts.CloseText, accounts.OpenText}
 
 func acceptsLoss(a runs.Answer) bool {
 	return a.Yes && !slices.ContainsFunc(preliminaries, func(text string) bool { return strings.HasPrefix(a.Answer, text) })

@@ -33,7 +33,7 @@ type Marker struct {
 	ClusterID      string   `json:"cluster_id"`
 	MemberID       string   `json:"member_id"`
 	Revision       int64    `json:"revision"`          // after the bump; not compared
-	Digest         string   `json:"digest,omitempty"`  // of the restored rows, if the database is large; not compared
+	Digest         string   `json:"digest,omitempty"`  // of the restored data, if it is large or was edited; not compared
 	WALDir         string   `json:"wal_dir,omitempty"` // where the member will have its log, if not in member/wal
 	Path           string   `json:"path,omitempty"`    // where the directory was made; not compared, and may be ""
 }

@@ -29,6 +29,9 @@ const mostBackups = 3
 // tryBases salvages with the base that the operator has named, or else with the newest backups until one gives a
 // complete result.
 func tryBases(ctx context.Context, l engine.Look, named string, q assemble.Request) (r Report, err error) {
+	if q.IsIntact {
+		return assembleHere(ctx, l, q)
+	}
 	l.Cluster.ID = readClusterID(q.WAL)
 	if named != "" {
 		b, err := openBase(ctx, l, named, q.Scratch)

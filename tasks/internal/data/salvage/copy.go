@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -42,19 +43,11 @@ func copyData(ctx context.Context, l engine.Look, o Options, q *assemble.Request
 		return nil, err
 	}
 	for _, f := range before.Files {
-		name := path.Base(f.Path)
-		to := filepath.Join(q.Scratch, name)
+		to := filepath.Join(q.Scratch, path.Base(f.Path))
 		if err := from.copyFile(ctx, l, f, to); err != nil {
 			return nil, fmt.Errorf("cannot copy %s: %w. If the disk has unreadable sectors, copy the files with ddrescue, and salvage the copy", f.Path, err)
 		}
-		switch {
-		case f.isDatabase():
-			q.Database = to
-		case f.isReceived():
-			q.Bases = slices.Insert(q.Bases, 0, assemble.Base{Path: to, Title: "the leader's snapshot " + name})
-		default:
-			q.WAL = append(q.WAL, to)
-		}
+		f.addTo(q, to)
 	}
 	after, err := from.list(ctx)
 	if !slices.Equal(before.Files, after.Files) {
@@ -66,6 +59,20 @@ func copyData(ctx context.Context, l engine.Look, o Options, q *assemble.Request
 	return notes, err
 }
 
+// addTo names the file in a request. at is its path on this machine.
+func (f dataFile) addTo(q *assemble.Request, at string) {
+	switch {
+	case f.isDatabase() && q.IsIntact:
+		q.Bases = append(q.Bases, assemble.Base{Path: at, Title: "the database"})
+	case f.isDatabase():
+		q.Database = at
+	case f.isReceived():
+		q.Bases = slices.Insert(q.Bases, 0, assemble.Base{Path: at, Title: "the leader's snapshot " + path.Base(f.Path)})
+	default:
+		q.WAL = append(q.WAL, at)
+	}
+}
+
 func openOrigin(ctx context.Context, l engine.Look, o Options) (from origin, err error) {
 	from.Options = o
 	if o.Host == "" {
@@ -75,7 +82,8 @@ func openOrigin(ctx context.Context, l engine.Look, o Options) (from origin, err
 		return from, err
 	}
 	dataDir := l.Cluster.On(o.Host).DataDir
-	isOfMember := o.Dir == dataDir || o.Dir == path.Join(dataDir, "member")
+	live, run, isSetAside := strings.Cut(o.Dir, setAside)
+	isOfMember := live == dataDir || live == path.Join(dataDir, "member")
 	if o.WALDir == "" && isOfMember {
 		_, h, err := inspect.ReadStart(ctx, l, o.Host)
 		if err != nil && !errors.Is(err, conn.ErrNoUnit) {
@@ -84,9 +92,23 @@ func openOrigin(ctx context.Context, l engine.Look, o Options) (from origin, err
 		if dirs := inspect.FindDirs(h.Next, dataDir); dirs.HasSeparateWAL() {
 			from.WALDir = dirs.WAL
 		}
+		if from.WALDir != "" && isSetAside {
+			from.WALDir = findAsideWAL(from.WALDir, live, setAside+run)
+		}
 	}
 	from.tool, err = onhost.Find(ctx, from.host)
 	return from, err
+}
+
+// setAside is between a directory's name and a run's ID, in the name under which a restore keeps the directory.
+const setAside = ".before-"
+
+// findAsideWAL returns where a restore has kept a WAL. One that was within the data has moved with it.
+func findAsideWAL(wal, data, suffix string) string {
+	if below, isWithin := strings.CutPrefix(wal, data+"/"); isWithin {
+		return path.Join(data+suffix, below)
+	}
+	return wal + suffix
 }
 
 func (o origin) list(ctx context.Context) (l listing, err error) {

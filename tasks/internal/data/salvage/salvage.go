@@ -41,6 +41,8 @@ type Options struct {
 	To   string // the snapshot, on this machine
 	// KeepLater adds the writes that have survived after the last proven state. The result is then partial.
 	KeepLater bool
+	// IsIntact only applies the WAL to the database, as etcd would. It fails for damaged data.
+	IsIntact bool
 }
 
 func (o Options) Source() string {
@@ -94,7 +96,7 @@ func Produce(ctx context.Context, l engine.Look, o Options, reportPath string) (
 		return r, err
 	}
 	defer func() { err = cmp.Or(err, work.Close()) }()
-	q := assemble.Request{Etcd: o.Etcd, KeepLater: o.KeepLater, Scratch: work.Path, To: filepath.Join(work.Path, "salvaged.db")}
+	q := assemble.Request{Etcd: o.Etcd, KeepLater: o.KeepLater, IsIntact: o.IsIntact, Scratch: work.Path, To: filepath.Join(work.Path, "salvaged.db")}
 	notes, err := copyData(ctx, l, o, &q)
 	if err != nil {
 		return r, err

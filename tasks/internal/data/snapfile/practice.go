@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 )
 
@@ -48,11 +49,11 @@ type PracticeCopy struct {
 // snapshot itself would refuse the credentials of the real cluster; "" if it would not, or if the password cannot be read.
 func (c PracticeCopy) Write(ctx context.Context, real engine.Cluster) (isWritten bool, problem string, err error) {
 	var status StatusAnswer
-	err = onhost.Here(ctx, "snapshot-status", StatusRequest{Path: c.Snapshot, Unhashed: c.Unhashed, User: real.Auth.Username}, &status)
+	err = onhost.Here(ctx, "snapshot-status", StatusRequest{Path: c.Snapshot, Unhashed: c.Unhashed}, &status)
 	if err != nil || (!status.Auth && c.RootPassword == "") {
 		return false, "", ctx.Err() // the restore makes the same check, and reports its error
 	}
 	c.Snapshot = cmp.Or(status.Database, c.Snapshot)
 	err = onhost.Here(ctx, "snapshot-practice-copy", c, &struct{}{})
-	return err == nil, LoginProblem(real, status), err
+	return err == nil, accounts.Summarize(real, status.Accounts).LoginProblem, err
 }

@@ -78,7 +78,6 @@ func Read(ctx context.Context, l engine.Look, p string) ([]byte, error) {
 type StatusRequest struct {
 	Path     string `json:"path"`
 	Unhashed bool   `json:"unhashed"`
-	User     string `json:"user,omitempty"` // whose login to read
 
 	Checked *dbcheck.Contents `json:"checked,omitempty"` // if the file still has this SHA-256, its pages are not checked again
 	Sums    *dbrows.Sums      `json:"sums,omitempty"`    // if this command has computed them, and the file is unchanged

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Kind says where a source has its data.
@@ -123,7 +124,7 @@ func (l List) preferSound() List {
 // Gain is what a restore would keep with another source than the chosen one.
 type Gain struct {
 	Source
-	Revisions int64 // zero if the two are of different histories
+	Revisions int64 // zero if they cannot be counted
 	IsLost    bool  // the cluster has lost these writes
 }
 
@@ -136,8 +137,12 @@ func (l List) FindGain(id string, chosen Source) *Gain {
 	mayBeSameHistory := chosen.Kind == File && chosen.ClusterID == best.ClusterID // a file does not say when it was written
 	switch {
 	case mayBeSameHistory, l.HistoryOf(chosen) == l.HistoryOf(*best):
-		if best.Revision > chosen.Revision {
-			return &Gain{Source: *best, Revisions: best.Revision - chosen.Revision}
+		more := best.Revision - chosen.Revision
+		if more >= world.LargeStep { // the undo of a restore has raised the revision in between
+			return &Gain{Source: *best}
+		}
+		if more > 0 {
+			return &Gain{Source: *best, Revisions: more}
 		}
 	case l.FindLost(id) != nil:
 		return &Gain{Source: *best, IsLost: true}

@@ -58,6 +58,19 @@ func replay(ctx context.Context, root onhost.Root, q replayRequest) (a replayAns
 	return a, ctx.Err()
 }
 
+// ReadStore returns a stopped member's v2 store with all v2 requests of clients in its WAL. Unlike replay, it fails for
+// damaged data. The members in the store are those of the newest raft snapshot.
+func ReadStore(ctx context.Context, snapDir, walDir string) (v2store.Store, error) {
+	store, index, snapshotDamage := newestStore(snapDir)
+	requests, walDamage := readRequests(ctx, walDir, index)
+	for _, r := range requests {
+		if !r.isAccepted() {
+			r.apply(store)
+		}
+	}
+	return store, cmp.Or(snapshotDamage, walDamage)
+}
+
 func treeOf(store v2store.Store) (*node, error) {
 	state, err := store.SaveNoCopy()
 	if err != nil {

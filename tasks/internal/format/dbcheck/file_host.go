@@ -143,23 +143,6 @@ func HasAuth(tx *bbolt.Tx) bool {
 	return b != nil && bytes.Equal(b.Get([]byte("authEnabled")), []byte{1})
 }
 
-// ReadPasswordHash returns the hash of a user's password from a database whose pages were checked.
-func ReadPasswordHash(file, user string) (hash []byte, exists bool, err error) {
-	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return nil, false, err
-	}
-	defer db.Close() // nothing was written
-	var u authpb.User
-	err = db.View(func(tx *bbolt.Tx) error {
-		if b := tx.Bucket([]byte("authUsers")); b != nil {
-			return proto.Unmarshal(b.Get([]byte(user)), &u)
-		}
-		return nil
-	})
-	return u.GetPassword(), len(u.GetName()) > 0, err
-}
-
 // KeysIn returns the keys of a bucket, which need not exist.
 func KeysIn(tx *bbolt.Tx, bucket string) (keys []string) {
 	if b := tx.Bucket([]byte(bucket)); b != nil {

@@ -29,7 +29,9 @@ func MakeStandIn(snapshot, temp string) (s Snapshot, err error) {
 	}
 	s = Snapshot{File: f, Path: fmt.Sprintf("/dev/fd/%d", f.Fd())}
 	if err = os.Remove(f.Name()); err == nil {
-		err = TakeOver(s.Path, snapshot)
+		err = Edit(s.Path, func(db *bbolt.DB) error {
+			return db.Update(func(tx *bbolt.Tx) error { return TakeOver(tx, snapshot) })
+		})
 	}
 	if err != nil {
 		s.Close()
@@ -37,29 +39,30 @@ func MakeStandIn(snapshot, temp string) (s Snapshot, err error) {
 	return s, err
 }
 
-// TakeOver gives a database the restoredBuckets and the last revision of another one, in one transaction.
-// Doing that twice is harmless.
-func TakeOver(database, from string) (err error) {
+// Edit opens a database that no etcd uses for writing, and creates it if the file is empty.
+func Edit(database string, edit func(*bbolt.DB) error) error {
+	// These are etcd's options. Without a stored freelist, opening reads every page.
+	db, err := bbolt.Open(database, 0o600, &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, MmapFlags: onhost.MapAll})
+	if err != nil {
+		return err
+	}
+	return errors.Join(edit(db), db.Close())
+}
+
+// TakeOver gives a database the restoredBuckets and the last revision of another one.
+func TakeOver(write *bbolt.Tx, from string) error {
 	source, err := bbolt.Open(from, 0o400, &bbolt.Options{ReadOnly: true})
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	// These are etcd's options. Without a stored freelist, opening reads every page.
-	target, err := bbolt.Open(database, 0o600, &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, MmapFlags: onhost.MapAll})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, target.Close()) }()
 	return source.View(func(read *bbolt.Tx) error {
-		return target.Update(func(write *bbolt.Tx) error {
-			for _, name := range restoredBuckets {
-				if err := replaceBucket(write, read, name); err != nil {
-					return err
-				}
+		for _, name := range restoredBuckets {
+			if err := replaceBucket(write, read, name); err != nil {
+				return err
 			}
-			return copyLastRevision(write, read)
-		})
+		}
+		return copyLastRevision(write, read)
 	})
 }
 
@@ -77,7 +80,7 @@ func replaceBucket(write, read *bbolt.Tx, name []byte) error {
 	if err != nil {
 		return err
 	}
-	return from.ForEach(to.Put)
+	return from.ForEach(func(name, value []byte) error { return to.Put(name, bytes.Clone(value)) }) // write outlasts read
 }
 
 func copyLastRevision(write, read *bbolt.Tx) error {
@@ -93,5 +96,5 @@ func copyLastRevision(write, read *bbolt.Tx) error {
 	if have, _ := to.Cursor().Last(); revision == nil || bytes.Equal(have, revision) {
 		return nil
 	}
-	return to.Put(revision, value)
+	return to.Put(revision, bytes.Clone(value))
 }

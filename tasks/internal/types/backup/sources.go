@@ -68,13 +68,8 @@ func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (s source
 	}
 	listing, cancel := context.WithTimeout(ctx, sourcesTimeout)
 	defer cancel()
-	places := backup.ReadPlaces(listing, l)
-	for _, c := range places {
-		if c.Err != nil {
-			s.Unread = append(s.Unread, "not compared: "+backup.OneLine(c.Err))
-		}
-	}
-	account := backup.NewAccount(places, time.Now())
+	account, unread := readAccount(listing, l)
+	s.Unread = unread
 	all, members := account.List, a.describeMembers()
 	if a.Serves && len(all.Sources) > 0 {
 		asking, cancel := context.WithTimeout(ctx, sourcesTimeout)

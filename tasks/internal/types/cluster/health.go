@@ -144,6 +144,9 @@ func observeHealth(ctx context.Context, acc *etcdclient.Cluster, a HealthArgs) (
 	acc.RecallSurvey()
 	acc.ExpectVersion()
 	s := healthState{Cluster: acc.SurveyWithRetries(ctx, 2, etcdclient.MaxSurveys)}
+	if a.WaitFor != nil && !s.Cluster.Known && s.Cluster.Refused { // the members run, and will refuse again
+		return healthState{}, engine.Tag(etcdclient.UnheardError(s.Cluster), engine.ErrStop)
+	}
 	if !s.Cluster.Known {
 		return healthState{}, etcdclient.UnheardError(s.Cluster)
 	}

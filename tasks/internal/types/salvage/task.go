@@ -1,8 +1,9 @@
-// Package salvage has the task type etcd_salvage. It must not know how data is salvaged, which the library of the same name
+// Package salvage has the task types etcd_salvage and etcd_wal_replay. It must not know how data is salvaged, which the library of the same name
 // does.
 package salvage
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,8 +22,10 @@ import (
 )
 
 // Types lists the task types of this package.
-func Types() []*engine.Type {
-	return []*engine.Type{engine.Define(engine.Spec[taskArgs, salvage.Report, taskResults]{
+func Types() []*engine.Type { return []*engine.Type{salvageType(), replayType()} }
+
+func salvageType() *engine.Type {
+	return engine.Define(engine.Spec[taskArgs, salvage.Report, taskResults]{
 		Name: "etcd_salvage",
 		Doc: "Does what etcdplay salvage does for the data directory of a member, and keeps the snapshot in etcdplay's state directory on this machine. " +
 			"The host is only read. Its etcd may be in a restart loop, but must not keep running. " +
@@ -31,7 +34,7 @@ func Types() []*engine.Type {
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour,
 		Usual:   engine.Usual{Seconds: 0.1, PerGiB: 2},
 		Observe: observeTask, Report: reportTask, Plan: planTask,
-	})}
+	})
 }
 
 type taskArgs struct {
@@ -56,14 +59,23 @@ func observeTask(ctx context.Context, l engine.Look, a taskArgs) (salvage.Report
 	if a.Host == "" {
 		return salvage.Report{}, errors.New("host is empty. Name the host of a member")
 	}
-	stem, err := fetchdir.Claim(l, fetchdir.SalvageEnding(l.Cluster.Name, a.Host))
+	return salvageOnce(ctx, l, salvage.Options{Host: a.Host, Dir: l.Cluster.On(a.Host).DataDir}, a.AllowPartial)
+}
+
+// salvageOnce makes the snapshot in the plan, and gives the run the same file.
+func salvageOnce(ctx context.Context, l engine.Look, o salvage.Options, allowsPartial bool) (salvage.Report, error) {
+	name := o.Host
+	if o.IsIntact {
+		name = o.Source()
+	}
+	stem, err := fetchdir.Claim(l, fetchdir.SalvageEnding(l.Cluster.Name, name))
 	if err != nil {
 		return salvage.Report{}, err
 	}
 	snapshot, reportPath := stem+".db"+fetchdir.KeptEnding, stem+".report"+fetchdir.KeptEnding
 	r, err := readKept(ctx, l, snapshot, reportPath)
 	if errors.Is(err, fs.ErrNotExist) {
-		r, err = produceKept(ctx, l, a, snapshot, reportPath)
+		r, err = produceKept(ctx, l, o, allowsPartial, snapshot, reportPath)
 	}
 	r.Doubtful = nil // a run records what it has observed, and must not record a user's key
 	return r, err
@@ -89,15 +101,15 @@ func readKept(ctx context.Context, l engine.Look, snapshot, reportPath string) (
 	return r, nil
 }
 
-func produceKept(ctx context.Context, l engine.Look, a taskArgs, snapshot, reportPath string) (salvage.Report, error) {
-	o := salvage.Options{Host: a.Host, Dir: l.Cluster.On(a.Host).DataDir, To: snapshot + ".new"}
+func produceKept(ctx context.Context, l engine.Look, o salvage.Options, allowsPartial bool, snapshot, reportPath string) (salvage.Report, error) {
+	o.To = snapshot + ".new"
 	r, err := salvage.Produce(ctx, l, o, reportPath+".new")
 	if err != nil {
 		return salvage.Report{}, err
 	}
-	if !r.Complete && !a.AllowPartial {
+	if !r.Complete && !allowsPartial {
 		return salvage.Report{}, fmt.Errorf("the data of %s can be salvaged only in part: %s. Run %s, which says what is lost and how to restore the rest",
-			a.Host, strings.Join(r.Problems, "; "), advice.Inline("salvage", o.Source(), "-o", "salvaged.db"))
+			cmp.Or(o.Host, o.Dir), strings.Join(r.Problems, "; "), advice.Inline("salvage", o.Source(), "-o", "salvaged.db"))
 	}
 	if err := fetchdir.Keep(l.Cluster, o.To, snapshot); err != nil {
 		return salvage.Report{}, err

@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
@@ -93,6 +95,8 @@ type dataDirResults struct {
 	RaisedBy       int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
 	RaisedTo       int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
 	LossConfirmed  bool     `play:"loss_confirmed" doc:"Whether this run was resumed with a confirmation that gives up the writes since its interruption."`
+
+	Skips []world.Skip `play:"skips" doc:"The revisions that this and earlier restores have passed over. They are no writes."`
 }
 
 func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h memberdata.Observation, err error) {
@@ -134,6 +138,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h member
 	h.RestoredFrom = restored.Sum
 	if restored.RevisionBump > 0 {
 		h.RaisedBy, h.RaisedTo = restored.RevisionBump, restored.Revision
+		h.Skips = lists.AppendNew(h.Skips, world.Skip{From: h.RaisedTo - h.RaisedBy, To: h.RaisedTo}) // the database may be damaged
 	}
 	if h.Immovable, err = layout.WhyImmovable(ctx, l.Host, dir, log); err != nil {
 		return h, err
@@ -152,6 +157,7 @@ func reportDataDir(_ dataDirArgs, h memberdata.Observation) dataDirResults {
 	}
 	return dataDirResults{
 		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo, LossConfirmed: h.LossConfirmed,
+		Skips:  append([]world.Skip{}, h.Skips...),
 		Usable: h.IsUsable(), WhyUnusable: h.WhyUnusable(),
 		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth, LacksRevisions: h.Missing.Count > 0,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,

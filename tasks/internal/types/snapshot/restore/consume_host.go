@@ -10,8 +10,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
+
+	"go.etcd.io/bbolt"
 
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/onhost"
@@ -28,7 +31,7 @@ import (
 //
 //  1. It creates the data directory from a stand-in for the database, and writes the pending marker.
 //  2. It renames the snapshot to member/snap/db.
-//  3. It cuts off the checksum, takes over what step 1 has changed in the stand-in, and renames the marker.
+//  3. It cuts off the checksum, takes over what step 1 has changed in the stand-in, makes the edits, and renames the marker.
 //
 // Before step 2 the snapshot is unchanged, so the next attempt begins again. After it, the directory has all that
 // step 3 needs, and step 3 may be repeated. An attempt holds a lock, since it outlives a killed etcdplay.
@@ -123,6 +126,9 @@ func (q restoreRequest) restoreStandIn(ctx context.Context, root onhost.Root) (m
 	if err := snapfile.FromFile(standIn, q.configure(root)); err != nil {
 		return m, err
 	}
+	if err := q.raiseWAL(root); err != nil {
+		return m, err
+	}
 	restored := filepath.Join(dir, standInName)
 	if err := os.Rename(filepath.Join(dir, rawformat.DatabaseFile), restored); err != nil {
 		return m, err
@@ -138,7 +144,7 @@ func (q restoreRequest) restoreStandIn(ctx context.Context, root onhost.Root) (m
 
 // complete is step 3.
 func (q restoreRequest) complete(ctx context.Context, dir string, m provenance.Marker) (_ provenance.Marker, err error) {
-	if err := completeDatabase(dir, m); err != nil {
+	if err := q.completeDatabase(dir, m); err != nil {
 		return m, err
 	}
 	if m.Digest, err = q.digest(ctx, dir); err != nil {
@@ -157,7 +163,7 @@ func (q restoreRequest) complete(ctx context.Context, dir string, m provenance.M
 }
 
 // completeDatabase turns the snapshot into the restored database.
-func completeDatabase(dir string, m provenance.Marker) error {
+func (q restoreRequest) completeDatabase(dir string, m provenance.Marker) error {
 	database, standIn := filepath.Join(dir, rawformat.DatabaseFile), filepath.Join(dir, standInName)
 	// After a power failure, the changed file must not be found under the name of the snapshot.
 	if err := errors.Join(journal.SyncDir(filepath.Dir(database)), journal.SyncDir(filepath.Dir(dir))); err != nil {
@@ -173,7 +179,7 @@ func completeDatabase(dir string, m provenance.Marker) error {
 		}
 	}
 	if _, err := os.Lstat(standIn); !errors.Is(err, fs.ErrNotExist) { // else an earlier attempt has taken it over
-		if err := dbcheck.TakeOver(database, standIn); err != nil {
+		if err := dbcheck.Edit(database, func(db *bbolt.DB) error { return q.takeOver(db, standIn, m) }); err != nil {
 			return err
 		}
 		if err := errors.Join(os.Chmod(database, 0o600), journal.SyncDir(database)); err != nil {
@@ -184,4 +190,18 @@ func completeDatabase(dir string, m provenance.Marker) error {
 		}
 	}
 	return journal.SyncDir(filepath.Dir(database))
+}
+
+// takeOver changes the database once. The new member is listed in it only after that.
+func (q restoreRequest) takeOver(db *bbolt.DB, standIn string, m provenance.Marker) error {
+	var members []string
+	err := db.View(func(tx *bbolt.Tx) error {
+		members = dbcheck.KeysIn(tx, "members")
+		return nil
+	})
+	isEdited := !q.Edits.IsZero() && slices.Contains(members, m.MemberID)
+	if err != nil || isEdited {
+		return err
+	}
+	return q.completeEdits(m).Apply(db, func(tx *bbolt.Tx) error { return dbcheck.TakeOver(tx, standIn) })
 }

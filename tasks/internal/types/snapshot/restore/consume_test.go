@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
@@ -33,6 +34,9 @@ func newConsuming(t *testing.T, snapshot string, bump int64) consuming {
 		Snapshot: filepath.Join(dir, "etcd.snapshot-"+snaptest.RunID+".db"), DataDir: filepath.Join(dir, "etcd"), Consume: true,
 		Name: "m1", PeerURLs: []string{snaptest.Peer}, InitialCluster: "m1=" + snaptest.Peer + ",m2=http://10.240.0.2:2380", Token: "new",
 		RevisionBump: &bump, MarkCompacted: bump > 0,
+	}
+	if bump > 0 {
+		c.RenewLeases, c.RaftIndex = true, &bump
 	}
 	c.must(os.Rename(snaptest.CopyOf(t, snapshot), c.Snapshot))
 	c.hands = snaptest.Hands(t, engine.Cluster{Token: "old", DataDir: c.DataDir})
@@ -85,9 +89,26 @@ func (c consuming) restore() string {
 	return entries.String()
 }
 
+// takeWithLease returns a snapshot with a key that has a lease, whose ID must not be renewed twice.
+func takeWithLease(t *testing.T) string {
+	s, file := snaptest.Start(t, t.TempDir(), nil), filepath.Join(t.TempDir(), "backup.db")
+	s.Fill(t, 10)
+	client := s.Dial(t)
+	lease, err := client.Grant(t.Context(), 600)
+	if err == nil {
+		_, err = client.Put(t.Context(), "lock", "", clientv3.WithLease(lease.ID))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Save(t, file)
+	s.Stop()
+	return file
+}
+
 // TestConsumeEqualsCopy compares with etcd's own restore, also after an attempt that was cut short at each step.
 func TestConsumeEqualsCopy(t *testing.T) {
-	snapshot := snaptest.Taken(t)
+	snapshot := takeWithLease(t)
 	for _, bump := range []int64{0, 1000} {
 		copying := newConsuming(t, snapshot, bump)
 		copying.Consume = false
@@ -98,7 +119,9 @@ func TestConsumeEqualsCopy(t *testing.T) {
 				sent, err := os.Stat(c.Snapshot)
 				c.must(err)
 				before, staging := c.observe(), c.stagingDir(snaptest.RunID)
-				q := restoreRequest{Marker: c.expectedMarker(snaptest.RunID, before), Staging: staging}
+				edits, err := c.chooseEdits(t.Context(), c.hands.Look)
+				c.must(err)
+				q := restoreRequest{Marker: c.expectedMarker(snaptest.RunID, before), Staging: staging, Edits: edits, Digests: !edits.IsZero()}
 				database, standIn := filepath.Join(staging, rawformat.DatabaseFile), filepath.Join(staging, standInName)
 				steps := []func() error{
 					func() (err error) {
@@ -107,7 +130,9 @@ func TestConsumeEqualsCopy(t *testing.T) {
 					},
 					func() error { return os.Rename(c.Snapshot, database) },
 					func() error { return os.Truncate(database, sent.Size()-dbrows.SumSize) },
-					func() error { return dbcheck.TakeOver(database, standIn) },
+					func() error {
+						return dbcheck.Edit(database, func(db *bbolt.DB) error { return q.takeOver(db, standIn, q.Marker) })
+					},
 					func() error { return os.Remove(standIn) },
 					func() error {
 						_, err := q.complete(t.Context(), staging, q.Marker)

@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/capacity"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/owner"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
@@ -62,6 +63,10 @@ type restoreArgs struct {
 	RevisionBump   *int64   `play:"revision_bump" doc:"Raise the revision by this number, so that clients never see it go back. It must be higher than the number of writes since the snapshot: 1000000000 covers a week at 1,500 writes per second. Required for Kubernetes and other watchers that continue to run. Requires mark_compacted." default:"0"`
 	MarkCompacted  bool     `play:"mark_compacted" doc:"Mark all revisions before the raised one as compacted, so that watchers read everything again. Requires revision_bump." default:"false"`
 	LastRevision   *int64   `play:"last_revision" doc:"The highest revision that clients have seen. A revision_bump that does not exceed it is refused." default:"unknown"`
+	RenewLeases    bool     `play:"renew_leases" doc:"Give each lease a new ID, also in its keys. The TTL stays. A client then learns that its lease has ended, and a lock that nobody holds expires." default:"false"`
+	RaftIndex      *int64   `play:"raft_index" doc:"The raft index at which the cluster begins. If it is above that of the old cluster, etcd refuses the old simple tokens at once; otherwise requests with them hang." default:"the number of members"`
+	UsersFrom      *string  `play:"users_from,nosecret" doc:"The name of a host. The users and roles in its member's present data replace those of the snapshot, and so does the setting whether authentication is on." default:"those of the snapshot stay"`
+	SetLogin       bool     `play:"set_login" doc:"Give the inventory's user the inventory's password, and turn authentication on. A missing user is created with the role root. The task fails if the data would have no user root." default:"false"`
 	ServerVersion  *string  `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck  bool     `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory. Its pages are checked, but its content cannot be verified." default:"false"`
 	Consume        bool     `play:"consume" doc:"Let the snapshot itself become the database, which saves writing a copy. The file is then gone. This only applies to a copy that the run can send again: a plain file with the run's ID in its name, which etcd_snapshot_save has not written, on the file system of data_dir." default:"false"`
@@ -116,6 +121,8 @@ func checkRestore(a restoreArgs) error {
 		return wrong("mark_compacted", "revision_bump requires mark_compacted = true, since the revisions in between do not exist.")
 	case a.bumpOrZero() == 0 && a.MarkCompacted:
 		return wrong("revision_bump", "mark_compacted requires a revision_bump above 0.")
+	case plans.ValueOr(a.RaftIndex, 1) < 1:
+		return wrong("raft_index", "raft_index must be above 0.")
 	case path.Dir(a.DataDir) == "/":
 		return wrong("data_dir", "%s is directly below the root directory, where no temporary directory can be created. Use a path further down.", a.DataDir)
 	}
@@ -251,6 +258,9 @@ func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Plann
 	if a.bumpOrZero() > 0 {
 		planned.Details = append(planned.Details, engine.Detail{Name: "revision_bump", Value: fmt.Sprintf("%d, earlier revisions are marked as compacted", a.bumpOrZero())})
 	}
+	if a.RenewLeases {
+		planned.Details = append(planned.Details, engine.Detail{Name: "leases", Value: "get new IDs"})
+	}
 	return planned, r
 }
 
@@ -324,7 +334,9 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 	if err := a.finish(ctx, h, staging, a.DataDir, a.liveDir(h.Cluster)); err != nil {
 		return r, err
 	}
-	provenance.NoteDigest(ctx, h.Look, made, a.database(h.Cluster))
+	if made.Size > heavy.Little { // small members are compared in a moment after their start
+		provenance.NoteDigest(ctx, h.Look, made, a.database(h.Cluster))
+	}
 	return r, nil
 }
 
@@ -357,6 +369,10 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 	if err != nil {
 		return provenance.Marker{}, engine.Definite(err)
 	}
+	edits, err := a.chooseEdits(ctx, h.Look)
+	if err != nil {
+		return provenance.Marker{}, engine.Definite(err)
+	}
 	consumes := a.consumes(h.Cluster) && t.Fits() == nil
 	if !consumes { // else what is left may be the only copy on the host, which the verb continues with
 		if err := removeLeft(ctx, h, a.listLeft(h.Look, s)...); err != nil {
@@ -364,8 +380,8 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 		}
 	}
 	isInUsersFolder := s.Parent.Owner != "root" && s.Parent.Owner == h.Cluster.User
-	canBecomeUser := isInUsersFolder && t.Fits() == nil          // see owner.Workplace
-	digests := s.Snapshot.Size > heavy.Little && t.Fits() == nil // small members are compared in a moment after their start
+	canBecomeUser := isInUsersFolder && t.Fits() == nil // see owner.Workplace
+	digests := !edits.IsZero() || (s.Snapshot.Size > heavy.Little && t.Fits() == nil)
 	needsVerb := a.memberOnly(h.Cluster) || consumes || canBecomeUser || digests
 	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !needsVerb
 	if !own {
@@ -379,7 +395,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 	q := restoreRequest{
 		Marker: want, Staging: build, StagingLog: a.stagingLog(h.Cluster, h.RunID), Unhashed: a.SkipHashCheck, ServerVersion: plans.ValueOr(a.ServerVersion, ""),
 	}
-	q.LastRevision, q.Digests = plans.ValueOr(a.LastRevision, 0), digests
+	q.LastRevision, q.Digests, q.Edits = plans.ValueOr(a.LastRevision, 0), digests, edits
 	q.Checked = want.Size >= memo.Large && snapfile.FindChecked(ctx, h.Look, a.Snapshot, a.SkipHashCheck) != nil
 	q.Workplace = owner.Workplace{Dir: path.Dir(a.DataDir), User: h.Cluster.User}
 	if a.memberOnly(h.Cluster) {
@@ -472,6 +488,7 @@ type restoreRequest struct {
 	ServerVersion string            `json:"server_version"`
 	LastRevision  int64             `json:"last_revision"`
 	Workplace     owner.Workplace   `json:"workplace,omitzero"`
+	Edits         renewal.Edits     `json:"edits,omitzero"` // without Skip, which only the host can compute
 }
 
 // log returns the directory in which the log is created.

@@ -57,6 +57,9 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m p
 	if err := checkDatabase(&m, filepath.Join(dir, rawformat.DatabaseFile), q); err != nil {
 		return m, err
 	}
+	if err := q.editCopy(root, m); err != nil {
+		return m, err
+	}
 	if m.Digest, err = q.digest(ctx, dir); err != nil {
 		return m, err
 	}
@@ -81,12 +84,16 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m p
 	return m, journal.SyncDir(filepath.Dir(dir))
 }
 
-// digest returns Marker.Digest for a new data directory.
-func (q restoreRequest) digest(ctx context.Context, dir string) (string, error) {
-	if !q.Digests {
-		return "", nil
+// editCopy makes the edits in a data directory that has a copy of the snapshot.
+func (q restoreRequest) editCopy(root onhost.Root, m provenance.Marker) error {
+	if q.Edits.IsZero() {
+		return nil
 	}
-	return dbrows.SumFile(ctx, filepath.Join(dir, rawformat.DatabaseFile))
+	if err := q.raiseWAL(root); err != nil {
+		return err
+	}
+	database := filepath.Join(root.Path(q.Staging), rawformat.DatabaseFile)
+	return dbcheck.Edit(database, func(db *bbolt.DB) error { return q.completeEdits(m).Apply(db, nil) })
 }
 
 // open opens the snapshot. One that is packed is unpacked on the disk of the new data.

@@ -37,6 +37,8 @@ type undoCheckArgs struct {
 	Lost       []string `play:"lost" doc:"Names of hosts that are permanently lost." default:"none"`
 	ClientURLs []string `play:"client_urls,url" doc:"The client URLs of all members once the restore is complete." default:"none: formed is false"`
 	Endpoints  []string `play:"endpoints,url" doc:"Further client URLs of the restored cluster, as during a quarantine." default:"none"`
+
+	KeepRevision bool `play:"keep_revision" doc:"Do not rebuild the old data, even if clients may have used the restored cluster." default:"false"`
 }
 
 type undoCheckResults struct {
@@ -48,6 +50,10 @@ type undoCheckResults struct {
 	Instead   string   `play:"instead" doc:"If a later job keeps the old cluster from returning: what to do instead, such as restoring its data into the present one. Otherwise empty."`
 	Running   []string `play:"running" doc:"The hosts on which etcd runs now."`
 	Unmasked  []string `play:"unmasked" doc:"The hosts on which etcd is not masked now."`
+
+	Rebuilt     []string `play:"rebuilt" doc:"The hosts whose old data has to be rebuilt with a higher revision, because clients may have used the restored cluster. Empty if it had no quorum, or was in quarantine."`
+	RebuiltFrom string   `play:"rebuilt_from" doc:"The host with the most recent old data; empty if nothing is rebuilt."`
+	RaiseTo     int64    `play:"raise_to" doc:"A revision and raft index above all that the old and the restored cluster have used; 0 if nothing is rebuilt, or while a member may still run."`
 
 	ClusterID string `play:"cluster_id" doc:"The ID of the restored cluster, hex; empty if none of its WALs was read."`
 	Term      uint64 `play:"term" doc:"The raft term of the last entry that was checked for writes."`
@@ -104,6 +110,11 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 	old := hosts.surveyOldCluster(ctx, l)
 	if isSuperseded := hosts.judgeOldCluster(&old, a.Run, &r); isSuperseded {
 		return r, nil
+	}
+	if r.Replaced && len(r.Problems) == 0 {
+		if err := hosts.chooseRebuild(ctx, l, a, &r); err != nil {
+			return r, err
+		}
 	}
 	if l.RunID == a.Run { // the restored cluster is not complete, so its members say nothing about later jobs
 		return r, nil
@@ -179,6 +190,9 @@ func planUndoCheck(p engine.Planning, a undoCheckArgs, r undoCheckResults) (engi
 		planned.Summary = "undoing the restore may lose writes"
 	default:
 		planned.Summary = "all hosts answer, and no client has written to the restored cluster"
+	}
+	if r.RebuiltFrom != "" {
+		planned.Details = append(planned.Details, engine.Detail{Name: "most recent old data", Value: r.RebuiltFrom})
 	}
 	plans.AddDetails(&planned, "problem", r.Problems)
 	plans.AddDetails(&planned, "writes", r.Writes)

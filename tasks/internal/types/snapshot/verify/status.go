@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
@@ -54,6 +55,7 @@ type statusResults struct {
 	LoginProblem string   `play:"login_problem" doc:"Why a cluster restored from the snapshot would refuse the inventory's user and password; empty if it would not."`
 	LoginUnused  bool     `play:"login_unused" doc:"Whether the inventory has a user, while authentication is off in the snapshot."`
 	Users        int64    `play:"users" doc:"The number of etcd users in the snapshot."`
+	UserNames    []string `play:"user_names" doc:"The names of these users."`
 	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full TTL."`
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
 	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
@@ -66,18 +68,20 @@ type statusState struct {
 	Database     string `json:"database,omitempty"` // as in statusAnswer
 	LoginProblem string `json:"login_problem,omitempty"`
 	LoginUnused  bool   `json:"login_unused,omitempty"`
+
+	UserNames []string `json:"user_names,omitempty"`
 }
 
 func checkStatus(a statusArgs) error { return snapfile.CheckVersion(a.ServerVersion) }
 
-func (a statusArgs) request(c engine.Cluster) snapfile.StatusRequest {
-	return snapfile.StatusRequest{Path: a.Path, Unhashed: a.SkipHashCheck, User: c.Auth.Username}
+func (a statusArgs) request() snapfile.StatusRequest {
+	return snapfile.StatusRequest{Path: a.Path, Unhashed: a.SkipHashCheck}
 }
 
 // prepareStatus checks a large file while the hosts are read.
 func prepareStatus(ctx context.Context, l engine.Look, a statusArgs) {
 	if memo.Stamp(ctx, nil, a.Path) != "" {
-		_, _ = readStatus(ctx, l, a.request(l.Cluster)) // observeStatus will report the error
+		_, _ = readStatus(ctx, l, a.request()) // observeStatus will report the error
 	}
 }
 
@@ -85,11 +89,15 @@ func prepareStatus(ctx context.Context, l engine.Look, a statusArgs) {
 type localCheck struct{ sync.Mutex }
 
 func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusState, err error) {
-	read, err := readStatus(ctx, l, a.request(l.Cluster))
+	read, err := readStatus(ctx, l, a.request())
 	if err != nil {
 		return c, err
 	}
-	c = statusState{Contents: read.Contents, Database: read.Database, LoginProblem: snapfile.LoginProblem(l.Cluster, read), LoginUnused: !read.Auth && l.Cluster.Auth.Username != ""}
+	access := accounts.Summarize(l.Cluster, read.Accounts)
+	c = statusState{
+		Contents: read.Contents, Database: read.Database, UserNames: access.Users,
+		LoginProblem: access.LoginProblem, LoginUnused: !read.Auth && l.Cluster.Auth.Username != "",
+	}
 	return c, snapfile.CheckServerFits(c.Version, plans.ValueOr(a.ServerVersion, ""))
 }
 
@@ -135,6 +143,7 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 		Path: cmp.Or(c.Database, a.Path), SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
 		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
+		UserNames: append([]string{}, c.UserNames...),
 	}
 }
 
@@ -171,10 +180,6 @@ func listWarnings(c dbcheck.Contents) []string {
 	}
 	if c.Auth {
 		ws = append(ws, fmt.Sprintf("authentication is enabled: clients must authenticate as one of its %d users", c.Users))
-	}
-	if c.Kubernetes {
-		ws = append(ws, "it has Kubernetes keys, and Kubernetes components continue to watch from the last revision that they saw: "+
-			"a restore has to raise the revision, as restore-v3 does by default")
 	}
 	return ws
 }

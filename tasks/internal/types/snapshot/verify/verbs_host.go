@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/privateetcd"
 )
 
@@ -40,10 +41,10 @@ func statusOf(ctx context.Context, root onhost.Root, q snapfile.StatusRequest) (
 	}
 	defer f.Close()
 	f.Checked, f.Sums, f.HasGoodPages = q.Checked, q.Sums, q.HasGoodPages
-	if a.Contents, err = f.Inspect(ctx, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
+	if a.Contents, err = f.Inspect(ctx, q.Path, q.Unhashed); err != nil {
 		return a, err
 	}
-	a.PasswordHash, a.HasUser, err = dbcheck.ReadPasswordHash(f.Path, q.User)
+	a.Accounts, err = renewal.ReadAccounts(f.Path)
 	return a, err
 }
 

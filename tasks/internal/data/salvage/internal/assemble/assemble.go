@@ -42,6 +42,9 @@ type Request struct {
 	To       string   // the snapshot; it is replaced
 	// KeepLater adds the rows that have survived after the last proven state. The result is then partial.
 	KeepLater bool
+	// IsIntact says that Bases has the member's own databases, which its etcd would start with, and that Database is "".
+	// The WAL is then applied as etcd would apply it, without the search for damage.
+	IsIntact bool
 }
 
 // Base is an intact database that the WAL may continue.

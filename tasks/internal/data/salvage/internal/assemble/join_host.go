@@ -122,12 +122,7 @@ func newBaseAt(rows iter.Seq[pages.Row], span *entries.Span, root *pages.Root, c
 // joinByIndex joins the WAL at the index in an intact database. It returns nil if they do not fit together.
 func (j *job) joinByIndex(kind string, s snapshot, span *entries.Span) *base {
 	root := s.root
-	b := &base{kind: kind, title: s.title, rows: s.file.Rows(), compacted: root.Compacted, span: span, index: root.Index, root: root, hasSum: s.hasSum}
-	if !root.IsEmpty {
-		b.rows = s.file.Rows(root.Top.Walk().Leaves...)
-	}
-	end := readEnd(b)
-	b.revision = max(1, b.compacted, end.last.Revision)
+	b, end := s.beginBase(kind, span)
 	isAhead := root.Index > span.Last()
 	hasOtherTerm := root.Term != 0 && span.Has(root.Index) && span.At(root.Index).Term != root.Term
 	switch {
@@ -206,4 +201,16 @@ func (e baseEnd) matches(b *base) bool {
 	hasAllRows := len(recent) == 0 && index != 0 && index <= b.index
 	hasAllEntries := span.Count(entries.Writes, 0, b.index) == len(e.recent)-len(recent) // the WAL begins among these rows
 	return b.kind == FromDatabase || hasAllRows || hasAllEntries
+}
+
+// beginBase returns all of the snapshot as a base, which the span is to continue at the snapshot's index.
+func (s snapshot) beginBase(kind string, span *entries.Span) (*base, baseEnd) {
+	root := s.root
+	b := &base{kind: kind, title: s.title, rows: s.file.Rows(), compacted: root.Compacted, span: span, index: root.Index, root: root, hasSum: s.hasSum}
+	if !root.IsEmpty {
+		b.rows = s.file.Rows(root.Top.Walk().Leaves...)
+	}
+	end := readEnd(b)
+	b.revision = max(1, b.compacted, end.last.Revision)
+	return b, end
 }

@@ -112,6 +112,9 @@ func (j *job) open(ctx context.Context) error {
 
 // findResult prefers a proven state to a later one that may have wrong keys, unless the request says otherwise.
 func (j *job) findResult(ctx context.Context) (*result, error) {
+	if j.IsIntact {
+		return j.replayIntact(ctx)
+	}
 	r, err := j.replayProven(ctx)
 	switch {
 	case err != nil:

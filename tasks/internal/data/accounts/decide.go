@@ -1,0 +1,115 @@
+package accounts
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
+)
+
+// The texts that the operator types.
+const (
+	CloseText = "turn authentication on"
+	OpenText  = "restore without authentication"
+)
+
+// Decision says who can log in to a restored cluster, and how its data is edited for that.
+type Decision struct {
+	TakesOldUsers bool `json:"takes_old_users,omitempty"` // with their roles, in the place of the snapshot's
+	SetsLogin     bool `json:"sets_login,omitempty"`      // see renewal.Login
+
+	// Changes are clauses for the summary: what is edited, and which users return or vanish.
+	Changes []string `json:"changes,omitempty"`
+	// Question has sentences that the operator must accept by typing Typed; both are "" if there is nothing to ask.
+	Question string `json:"question,omitempty"`
+	Typed    string `json:"typed,omitempty"`
+	// Refusal has the cause and the remedy if the cluster could not admit the inventory; else it is "".
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// Decide makes a restored cluster admit the inventory, and keeps it as closed as the inventory and the old cluster are.
+// user is "" without an auth block. old is nil if no data of the old cluster can be read.
+func Decide(user string, snapshot Summary, old *Summary) Decision {
+	wasClosed := old != nil && old.IsEnabled
+	switch {
+	case snapshot.IsEnabled && user == "" && snapshot.LoginProblem != "":
+		return Decision{Refusal: "The snapshot has authentication enabled, but the inventory has no user, so the restored cluster would refuse etcdplay. " +
+			"Add an auth block for the user root. If the password is lost, choose a new one: the restore sets it."}
+	case snapshot.IsEnabled:
+		d := admit(user, snapshot)
+		d.Changes = append(d.Changes, compareUsers(user, snapshot, old)...)
+		return d
+	case user != "" && wasClosed:
+		d := admit(user, *old)
+		d.TakesOldUsers = true
+		d.Changes = slices.Insert(d.Changes, 0, "authentication is off in the snapshot, so the present users and roles are kept")
+		return d
+	case user == renewal.Root:
+		return closeWithSnapshotsUsers(snapshot, old)
+	case user != "":
+		return stayOpen(fmt.Sprintf("The inventory has the user %s, but authentication can only be turned on with a password for root.", user))
+	case wasClosed:
+		return stayOpen("The old cluster has authentication enabled.")
+	}
+	return Decision{}
+}
+
+// admit corrects data that has authentication enabled.
+func admit(user string, data Summary) Decision {
+	switch {
+	case data.LoginProblem == "":
+		return Decision{}
+	case slices.Contains(data.Users, user):
+		return Decision{SetsLogin: true, Changes: []string{"the user " + user + " gets the inventory's password"}}
+	}
+	return Decision{SetsLogin: true, Changes: []string{"the inventory's user " + user + " is created, with the role root"}}
+}
+
+func compareUsers(user string, snapshot Summary, old *Summary) (changes []string) {
+	if old == nil {
+		return nil
+	}
+	if returning := lists.Without(snapshot.Users, old.Users...); len(returning) > 0 {
+		changes = append(changes, "these users return: "+listNames(returning))
+	}
+	if vanishing := lists.Without(old.Users, append(slices.Clone(snapshot.Users), user)...); len(vanishing) > 0 {
+		changes = append(changes, "these users vanish: "+listNames(vanishing))
+	}
+	return changes
+}
+
+func closeWithSnapshotsUsers(snapshot Summary, old *Summary) Decision {
+	cause := "the users of the old cluster cannot be read"
+	if old != nil {
+		cause = "it is off in the old cluster too"
+	}
+	admitted := listNames(lists.Union(snapshot.Users, []string{renewal.Root}))
+	return Decision{
+		SetsLogin: true,
+		Changes:   []string{"authentication is turned on, and admits only " + admitted},
+		Question: fmt.Sprintf("Authentication is off in the snapshot, and %s. The inventory has an auth block, so the restore turns authentication on. "+
+			"Only these users will be able to log in: %s. To leave the cluster open, remove the auth block.", cause, admitted),
+		Typed: CloseText,
+	}
+}
+
+func stayOpen(cause string) Decision {
+	return Decision{
+		Changes: []string{"authentication is off afterwards"},
+		Question: "Authentication is off in the snapshot, so each client will be able to read and write without credentials. " + cause +
+			" To keep the cluster closed, give the inventory an auth block for the user root, and start a new run.",
+		Typed: OpenText,
+	}
+}
+
+// listNames shortens a long list. Whoever can add users chooses their names, so these must not break a line.
+func listNames(users []string) string {
+	const most, longest = 20, 60
+	shown := lists.Map(users[:min(len(users), most)], func(name string) string { return prose.Shorten(prose.OneLine(name), longest) })
+	if len(users) > most {
+		shown = append(shown, fmt.Sprintf("%d more", len(users)-most))
+	}
+	return prose.List(shown)
+}

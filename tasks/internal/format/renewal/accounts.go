@@ -1,0 +1,95 @@
+package renewal
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+)
+
+// Accounts is the users, the roles and the authentication switch of a database. It has the hashes of passwords, so it
+// must not be shown or recorded.
+type Accounts struct {
+	Auth  []Entry `json:"auth"`
+	Users []Entry `json:"users"`
+	Roles []Entry `json:"roles"`
+}
+
+// Entry is an entry of a bucket.
+type Entry struct {
+	Name  []byte `json:"name"`
+	Value []byte `json:"value"`
+}
+
+// IsEnabled reports whether clients have to log in.
+func (a Accounts) IsEnabled() bool { return bytes.Equal(findValue(a.Auth, enabledEntry), []byte{1}) }
+
+// ListUsers returns the names of the users, sorted.
+func (a Accounts) ListUsers() []string {
+	return lists.Map(a.Users, func(e Entry) string { return string(e.Name) })
+}
+
+// FindHash returns the hash of a user's password; nil if the user is missing, or has no password.
+func (a Accounts) FindHash(user string) []byte {
+	var u authpb.User
+	_ = proto.Unmarshal(findValue(a.Users, user), &u) // a damaged entry admits nobody
+	return u.GetPassword()
+}
+
+func findValue(entries []Entry, name string) []byte {
+	i := slices.IndexFunc(entries, func(e Entry) bool { return string(e.Name) == name })
+	if i < 0 {
+		return nil
+	}
+	return entries[i].Value
+}
+
+// ReadAccounts reads a database, which a running etcd may have locked.
+func ReadAccounts(database string) (a Accounts, err error) {
+	buckets, err := readBuckets(database, authBucket, userBucket, roleBucket)
+	return Accounts{Auth: buckets[authBucket], Users: buckets[userBucket], Roles: buckets[roleBucket]}, err
+}
+
+var errBusy = errors.New("etcd has changed the database during each attempt to read it")
+
+// readBuckets returns the entries of small buckets, all from one commit. A missing bucket is empty.
+func readBuckets(database string, names ...string) (map[string][]Entry, error) {
+	const attempts, largestPage = 50, 64 << 20
+	f, err := os.Open(database)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() // nothing was written
+	for range attempts {
+		tree, err := rawformat.OpenTree(f, largestPage)
+		if err != nil {
+			return nil, err
+		}
+		buckets, readErr := scanBuckets(tree, names)
+		after, err := rawformat.OpenTree(f, largestPage)
+		if err != nil || after.Commit == tree.Commit {
+			return buckets, errors.Join(err, readErr)
+		}
+	}
+	return nil, errBusy
+}
+
+func scanBuckets(tree rawformat.Tree, names []string) (map[string][]Entry, error) {
+	buckets := map[string][]Entry{}
+	for _, bucket := range names {
+		err := tree.Scan(bucket, func(name, value []byte, _ int64) bool {
+			buckets[bucket] = append(buckets[bucket], Entry{bytes.Clone(name), bytes.Clone(value)})
+			return true
+		})
+		if err != nil && !errors.Is(err, rawformat.ErrNoBucket) {
+			return nil, err
+		}
+	}
+	return buckets, nil
+}

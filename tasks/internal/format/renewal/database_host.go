@@ -1,0 +1,162 @@
+//go:build !companion
+
+package renewal
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
+)
+
+// Apply edits a database that no etcd uses. first makes the caller's own changes, and may be nil. Only the leases of the
+// rows change before the last transaction, which has all the rest. So a failed Apply may be repeated, and one that has
+// succeeded must not be.
+func (e Edits) Apply(db *bbolt.DB, first func(*bbolt.Tx) error) error {
+	leases, err := renameLeases(db, e.LeaseSeed)
+	if err != nil {
+		return err
+	}
+	if err := leases.editRows(db); err != nil {
+		return err
+	}
+	return db.Update(func(tx *bbolt.Tx) error {
+		for _, edit := range []func(*bbolt.Tx) error{first, leases.editBucket, e.raiseRevision, e.raiseIndex, e.replaceAccounts, e.admit} {
+			if edit == nil {
+				continue
+			}
+			if err := edit(tx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// raiseRevision does what etcdutl does for --bump-revision and --mark-compacted, and records the Skip.
+func (e Edits) raiseRevision(tx *bbolt.Tx) error {
+	if e.Skip.To == 0 {
+		return nil
+	}
+	meta, revision := tx.Bucket([]byte(metaBucket)), dbrows.AppendRowName(nil, e.Skip.To, 0)
+	text, _ := json.Marshal(append(ParseSkips(meta.Get([]byte(SkipsEntry))), e.Skip)) // it has only numbers
+	return errors.Join(
+		tx.Bucket([]byte(keyBucket)).Put(revision, []byte{}),
+		meta.Put([]byte(dbrows.ScheduledCompaction), revision),
+		meta.Put([]byte(SkipsEntry), text),
+	)
+}
+
+func (e Edits) raiseIndex(tx *bbolt.Tx) error {
+	if e.Index == 0 {
+		return nil
+	}
+	return tx.Bucket([]byte(metaBucket)).Put([]byte(indexEntry), encodeNumber(e.Index))
+}
+
+func (e Edits) replaceAccounts(tx *bbolt.Tx) error {
+	if e.Accounts == nil {
+		return nil
+	}
+	return errors.Join(
+		ReplaceBucket(tx, authBucket, e.Accounts.Auth),
+		ReplaceBucket(tx, userBucket, e.Accounts.Users),
+		ReplaceBucket(tx, roleBucket, e.Accounts.Roles),
+	)
+}
+
+// admit sets the password, and turns authentication on. A new user gets the role root, and so does the user root.
+func (e Edits) admit(tx *bbolt.Tx) error {
+	if e.Login == nil {
+		return nil
+	}
+	auth, authErr := tx.CreateBucketIfNotExists([]byte(authBucket))
+	users, usersErr := tx.CreateBucketIfNotExists([]byte(userBucket))
+	roles, rolesErr := tx.CreateBucketIfNotExists([]byte(roleBucket))
+	if err := errors.Join(authErr, usersErr, rolesErr); err != nil {
+		return err
+	}
+	name, user := []byte(e.Login.User), &authpb.User{}
+	stored := users.Get(name)
+	if err := proto.Unmarshal(stored, user); err != nil {
+		return fmt.Errorf("the user %s is damaged: %w", name, err)
+	}
+	user.Name, user.Password, user.Options = name, e.Login.Hash, &authpb.UserAddOptions{}
+	if stored == nil || e.Login.User == Root {
+		user.Roles = lists.Union(user.Roles, []string{Root}) // etcd expects them sorted
+	}
+	if err := putMessage(users, name, user); err != nil {
+		return err
+	}
+	if users.Get([]byte(Root)) == nil {
+		return errors.New("authentication cannot be turned on, because the data has no user root")
+	}
+	if roles.Get([]byte(Root)) == nil {
+		if err := putMessage(roles, []byte(Root), &authpb.Role{Name: []byte(Root)}); err != nil {
+			return err
+		}
+	}
+	revision := max(decodeNumber(auth.Get([]byte(authRevisionEntry))), 1) + 1
+	return errors.Join(auth.Put([]byte(enabledEntry), []byte{1}), auth.Put([]byte(authRevisionEntry), encodeNumber(revision)))
+}
+
+// ReplaceBucket gives a bucket these entries, and no others.
+func ReplaceBucket(tx *bbolt.Tx, name string, entries []Entry) error {
+	if err := tx.DeleteBucket([]byte(name)); err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
+		return err
+	}
+	bucket, err := tx.CreateBucket([]byte(name))
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := bucket.Put(e.Name, e.Value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func putMessage(bucket *bbolt.Bucket, name []byte, m proto.Message) error {
+	value, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return bucket.Put(name, value)
+}
+
+func encodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+// decodeNumber returns 0 for a missing entry.
+func decodeNumber(value []byte) uint64 {
+	if len(value) != 8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(value)
+}
+
+// Sum returns a checksum of all that Edits change in a database, apart from its rows.
+func Sum(database string) (uint32, error) {
+	names := []string{leaseBucket, authBucket, userBucket, roleBucket}
+	buckets, err := readBuckets(database, append(slices.Clone(names), metaBucket)...)
+	sum := crc32.NewIEEE()
+	for _, name := range names {
+		for _, e := range buckets[name] {
+			sum.Write(e.Name)
+			sum.Write(e.Value)
+		}
+	}
+	sum.Write(findValue(buckets[metaBucket], indexEntry))
+	sum.Write(findValue(buckets[metaBucket], dbrows.ScheduledCompaction))
+	return sum.Sum32(), err
+}

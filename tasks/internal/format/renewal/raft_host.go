@@ -1,0 +1,95 @@
+//go:build !companion
+
+package renewal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+)
+
+// A member with edited data has to begin at a raft snapshot above all old entries. A member that replays older entries,
+// or gets them from the leader, would miss the edits and diverge.
+
+// RaiseWAL replaces the WAL and the raft snapshot that etcdutl has written by ones that begin at Index.
+func (e Edits) RaiseWAL(snapDir, walDir string) error {
+	if e.Index == 0 {
+		return nil
+	}
+	s, err := snap.New(zap.NewNop(), snapDir).Load()
+	if err != nil {
+		return err
+	}
+	old, owner, _, err := openWAL(walDir)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(old.Close(), os.RemoveAll(walDir), os.Remove(SnapFile(snapDir, s))); err != nil {
+		return err
+	}
+	w, err := wal.Create(zap.NewNop(), walDir, owner)
+	if err != nil {
+		return err
+	}
+	s.Metadata.Index = new(e.Index)
+	return errors.Join(saveSnapshot(w, &raftpb.HardState{}, snapDir, s), w.Close())
+}
+
+// AppendSnapshot makes a stopped member continue at a raft snapshot, as if its leader had sent that. The database of the
+// snapshot has to be on disk already, as ReceivedFile. The last write to the WAL switches the member over.
+func AppendSnapshot(snapDir, walDir string, s *raftpb.Snapshot) error {
+	w, _, state, err := openWAL(walDir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(saveSnapshot(w, state, snapDir, s), w.Close())
+}
+
+// SnapFile returns the file in which etcd stores a raft snapshot.
+func SnapFile(snapDir string, s *raftpb.Snapshot) string {
+	return filepath.Join(snapDir, fmt.Sprintf("%016x-%016x.snap", s.GetMetadata().GetTerm(), s.GetMetadata().GetIndex()))
+}
+
+// ReceivedFile returns where etcd looks for the database of a raft snapshot, if its own database is older.
+func ReceivedFile(snapDir string, index uint64) string {
+	return filepath.Join(snapDir, fmt.Sprintf("%016x.snap.db", index))
+}
+
+// openWAL opens a WAL for appending. owner has the IDs of the member and the cluster.
+func openWAL(dir string) (w *wal.WAL, owner []byte, state *raftpb.HardState, err error) {
+	begins, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
+	if err != nil || len(begins) == 0 {
+		return nil, nil, nil, fmt.Errorf("reading the WAL in %s: %w", dir, cmp.Or(err, wal.ErrSnapshotNotFound))
+	}
+	if w, err = wal.Open(zap.NewNop(), dir, begins[len(begins)-1]); err != nil {
+		return nil, nil, nil, err
+	}
+	if owner, state, _, err = w.ReadAll(); err != nil {
+		return nil, nil, nil, errors.Join(fmt.Errorf("reading the WAL in %s: %w", dir, err), w.Close())
+	}
+	return w, owner, state, nil
+}
+
+// saveSnapshot writes in etcd's order. etcd ignores the snapshot until the state calls its index committed.
+func saveSnapshot(w *wal.WAL, before *raftpb.HardState, snapDir string, s *raftpb.Snapshot) error {
+	if err := snap.New(zap.NewNop(), snapDir).SaveSnap(s); err != nil {
+		return err
+	}
+	at := s.GetMetadata()
+	if err := w.SaveSnapshot(&walpb.Snapshot{Index: at.Index, Term: at.Term, ConfState: at.ConfState}); err != nil {
+		return err
+	}
+	state := &raftpb.HardState{Term: at.Term, Commit: at.Index}
+	if before.GetTerm() >= at.GetTerm() { // a member must not forget its vote
+		state.Term, state.Vote = before.Term, before.Vote
+	}
+	return cmp.Or(w.Save(state, nil), w.Sync())
+}

@@ -1,0 +1,142 @@
+package undo
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
+)
+
+// ExportType makes the data with which all old members continue.
+func ExportType() *engine.Type {
+	return engine.Define(engine.Spec[rebuildArgs, exportState, exportResults]{
+		Name: "etcd_old_data_export",
+		Doc: "Makes the data with which a cluster returns after a restore, from the old data that the restore has set aside on a host. " +
+			"It applies the whole WAL, raises the revision and the raft index, and gives the leases new IDs. The members and the v2 keys stay. " +
+			"The result is two private files for etcd_old_data_import. The old data is only read.",
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: progress.DataTimeout, Usual: engine.Usual{Seconds: 1.5, PerGiB: 15},
+		Check: rebuildArgs.check, Observe: observeExport, Plan: plans.Preparing("raise the revision of the old data", planExport), Apply: applyExport,
+		Settle: settleExport, Verify: verifyExport, Advance: advanceExport,
+		Footprint: func(_ context.Context, _ engine.Look, a rebuildArgs, _ exportState) engine.Footprint {
+			return plans.OwnerFootprint(a.Database, a.Raft)
+		},
+	})
+}
+
+// rebuildArgs is the arguments of both steps of a rebuild.
+type rebuildArgs struct {
+	Run      string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore, or its beginning or end."`
+	Lost     []string `play:"lost" doc:"Names of hosts that are permanently lost." default:"none"`
+	RaiseTo  int64    `play:"raise_to,required" doc:"The revision and the raft index at which the cluster continues, as etcd_restore_check reports it."`
+	Database string   `play:"database,required,abspath,nosecret" doc:"The file with the edited database."`
+	Raft     string   `play:"raft,required,abspath,nosecret" doc:"The file with its raft snapshot."`
+}
+
+func (a rebuildArgs) check() error { return checkRunID(a.Run) }
+
+type exportResults struct {
+	SHA256 string `play:"sha256" doc:"The SHA-256 of the database."`
+}
+
+// exportHead is the first line of the file with the raft snapshot. That file is written last.
+type exportHead struct {
+	RaiseTo int64  `json:"raise_to"`
+	SHA256  string `json:"sha256"` // of the database
+}
+
+type exportState struct {
+	SHA256 string `json:"sha256"` // "" unless both files are complete
+}
+
+// rebuildRequest is the request of both verbs of a rebuild.
+type rebuildRequest struct {
+	Old      oldPlace `json:"old"`
+	RaiseTo  int64    `json:"raise_to"`
+	Database string   `json:"database"`
+	Raft     string   `json:"raft"`
+	User     string   `json:"user"` // etcd's
+}
+
+const (
+	exportVerb = "old-data-export"
+	importVerb = "old-data-import"
+)
+
+// runVerb runs a verb on the old data of the task's host.
+func (a rebuildArgs) runVerb(ctx context.Context, h engine.Hands, verb string, answer any) error {
+	place, err := findOwnOldPlace(ctx, h.Look, a.Run, a.Lost)
+	if err != nil {
+		return engine.Definite(err)
+	}
+	tool, err := onhost.Find(ctx, h.Host)
+	if err != nil {
+		return engine.Definite(err)
+	}
+	database, _ := h.Host.Stat(ctx, place.Member+"/snap/db") // the verb reports what is wrong with it
+	progress.Allow(h.Look, 5*database.Size)
+	defer snapfile.RepeatStatus(ctx, h.Look, "rebuilding %s", place.Member)()
+	q := rebuildRequest{Old: place, RaiseTo: a.RaiseTo, Database: a.Database, Raft: a.Raft, User: h.Cluster.User}
+	return snapfile.DefiniteIfAnswered(tool.Do(ctx, h.Host, h.Progress, verb, q, answer))
+}
+
+func observeExport(ctx context.Context, l engine.Look, a rebuildArgs) (exportState, error) {
+	raft := conn.Stream(ctx, l.Host, a.Raft)
+	defer raft.Close() // nothing was written
+	var head exportHead
+	err := json.NewDecoder(raft).Decode(&head)
+	if err == nil {
+		_, err = l.Host.Stat(ctx, a.Database)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && head.RaiseTo != a.RaiseTo:
+		return exportState{}, nil
+	case err != nil:
+		return exportState{}, err
+	}
+	return exportState{head.SHA256}, nil
+}
+
+func planExport(_ engine.Planning, _ rebuildArgs, s exportState) (engine.Planned, exportResults) {
+	if s.SHA256 != "" {
+		return engine.Planned{Summary: "the revision of the old data is already raised"}, exportResults(s)
+	}
+	return engine.Planned{Needed: true, Summary: "copy the most recent old data, and raise its revision", Unknown: []string{"sha256"}}, exportResults{}
+}
+
+func applyExport(ctx context.Context, h engine.Hands, a rebuildArgs, s exportState) (exportResults, error) {
+	if s.SHA256 != "" {
+		return exportResults(s), nil
+	}
+	var head exportHead
+	if err := a.runVerb(ctx, h, exportVerb, &head); err != nil {
+		return exportResults{}, fmt.Errorf("%w. To put the old data back as it is, run undo-restore with --var keep_revision=true, and then restart all clients", err)
+	}
+	return exportResults{head.SHA256}, nil
+}
+
+func settleExport(ctx context.Context, l engine.Look, a rebuildArgs, _ exportState) (engine.Settlement, exportResults, error) {
+	now, err := observeExport(ctx, l, a)
+	return plans.Settlement(now.SHA256 != "", false), exportResults(now), err
+}
+
+func verifyExport(ctx context.Context, l engine.Look, a rebuildArgs, r exportResults) error {
+	now, err := observeExport(ctx, l, a)
+	if err == nil && (now.SHA256 == "" || now.SHA256 != r.SHA256) {
+		return fmt.Errorf("%s is missing, or is of another attempt", a.Raft)
+	}
+	return err
+}
+
+func advanceExport(host, _ string, a rebuildArgs, _ exportResults, w *world.World) {
+	w.Host(host).MarkUnknown(a.Database)
+	w.Host(host).MarkUnknown(a.Raft)
+}

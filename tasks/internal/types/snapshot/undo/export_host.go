@@ -1,0 +1,183 @@
+//go:build !companion
+
+package undo
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v2store"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
+)
+
+// Verbs lists the operations that rebuild old data on a host.
+func Verbs() []onhost.Verb {
+	return []onhost.Verb{onhost.Define(exportVerb, exportOldData), onhost.Define(importVerb, importOldData)}
+}
+
+func exportOldData(ctx context.Context, root onhost.Root, q rebuildRequest) (head exportHead, err error) {
+	if err := os.Remove(root.Path(q.Raft)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return head, err
+	}
+	defer func() {
+		if err != nil {
+			_ = os.Remove(root.Path(q.Database)) // it may be missing, and purge finds it otherwise
+		}
+	}()
+	old, err := memberdata.Read(ctx, root, q.Old.request())
+	if err != nil {
+		return head, err
+	}
+	if old.Problem != "" || old.Outline == nil {
+		return head, fmt.Errorf("the data in %s is damaged: %s", q.Old.Member, old.Problem)
+	}
+	replayed, err := salvage.ReplayHere(ctx, root, q.Old.Member, q.Old.WAL, q.Database)
+	if err != nil {
+		return head, err
+	}
+	if replayed.Revision >= q.RaiseTo || old.Index >= uint64(q.RaiseTo) {
+		return head, fmt.Errorf("raise_to is %d, but the old data has reached revision %d and index %d", q.RaiseTo, replayed.Revision, old.Index)
+	}
+	members, err := convertMembers(old.Outline.Members)
+	if err != nil {
+		return head, err
+	}
+	store, err := v2data.ReadStore(ctx, root.Path(path.Join(q.Old.Member, "snap")), root.Path(q.Old.WAL))
+	if err != nil {
+		return head, err
+	}
+	s, err := makeRaftSnapshot(store, members, old.Observation, uint64(q.RaiseTo))
+	if err != nil {
+		return head, err
+	}
+	edits := renewal.Edits{Skip: world.Skip{From: replayed.Revision, To: q.RaiseTo}, LeaseSeed: strconv.FormatInt(q.RaiseTo, 10), Index: uint64(q.RaiseTo)}
+	head = exportHead{RaiseTo: q.RaiseTo}
+	if head.SHA256, err = editExport(ctx, root.Path(q.Database), replayed.Size, edits, members, s.GetMetadata()); err != nil {
+		return head, err
+	}
+	return head, writeRaftFile(root.Path(q.Raft), head, s)
+}
+
+// convertMembers leaves out the client URLs, which each member publishes when it starts.
+func convertMembers(listed []memberdata.OutlineMember) (members []*membership.Member, err error) {
+	for _, m := range listed {
+		id, err := types.IDFromString(m.ID)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, &membership.Member{
+			ID:             id,
+			RaftAttributes: membership.RaftAttributes{PeerURLs: m.PeerURLs, IsLearner: m.Learner},
+			Attributes:     membership.Attributes{Name: m.Name},
+		})
+	}
+	return members, nil
+}
+
+// makeRaftSnapshot puts the members into the v2 store, where etcd up to 3.5 reads them.
+func makeRaftSnapshot(store v2store.Store, members []*membership.Member, old memberdata.Observation, index uint64) (*raftpb.Snapshot, error) {
+	_, _ = store.Delete(membership.StoreMembersPrefix, true, true) // it is missing without an earlier raft snapshot
+	keys, conf := map[string]string{}, &raftpb.ConfState{AutoLeave: new(false)}
+	for _, m := range members {
+		raft, _ := json.Marshal(m.RaftAttributes) // these have only texts
+		own, _ := json.Marshal(m.Attributes)
+		keys[path.Join(membership.MemberStoreKey(m.ID), "raftAttributes")] = string(raft)
+		keys[membership.MemberAttributesStorePath(m.ID)] = string(own)
+		if m.IsLearner {
+			conf.Learners = append(conf.Learners, uint64(m.ID))
+		} else {
+			conf.Voters = append(conf.Voters, uint64(m.ID))
+		}
+	}
+	for _, id := range old.Gone {
+		isListed := keys[path.Join(membership.StoreMembersPrefix, id, "raftAttributes")] != "" // as after a restore by etcdctl 3.4
+		if !isListed {
+			keys["/0/removed_members/"+id] = ""
+		}
+	}
+	if old.Version != "" {
+		keys[membership.StoreClusterVersionKey()] = old.Version
+	}
+	for key, value := range keys {
+		if _, err := store.Set(key, false, value, v2store.TTLOptionSet{}); err != nil {
+			return nil, err
+		}
+	}
+	data, err := store.SaveNoCopy()
+	return &raftpb.Snapshot{Data: data, Metadata: &raftpb.SnapshotMetadata{Index: &index, Term: new(old.Term + 1), ConfState: conf}}, err
+}
+
+// editExport turns a snapshot into the database of a raft snapshot, and returns its SHA-256.
+func editExport(ctx context.Context, file string, size int64, edits renewal.Edits, members []*membership.Member, at *raftpb.SnapshotMetadata) (string, error) {
+	if err := os.Truncate(file, size-dbrows.SumSize); err != nil {
+		return "", err
+	}
+	err := dbcheck.Edit(file, func(db *bbolt.DB) error {
+		err := edits.Apply(db, func(tx *bbolt.Tx) error { return putRaftState(tx, members, at) })
+		return errors.Join(err, db.View(func(tx *bbolt.Tx) error {
+			size = tx.Size()
+			return nil
+		}))
+	})
+	if err != nil {
+		return "", err
+	}
+	f, err := os.OpenFile(file, os.O_RDWR, 0)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close() // Sync reports a failed write
+	if err := errors.Join(f.Truncate(size), f.Sync(), journal.SyncDir(filepath.Dir(file))); err != nil {
+		return "", err
+	}
+	sums, err := dbrows.ComputeSums(ctx, f, size)
+	return sums.File, err
+}
+
+// putRaftState makes the database agree with the raft snapshot. etcd 3.4 stores neither a term nor the voters there.
+func putRaftState(tx *bbolt.Tx, members []*membership.Member, at *raftpb.SnapshotMetadata) error {
+	var entries []renewal.Entry
+	for _, m := range members {
+		text, _ := json.Marshal(m) // it has only texts and numbers
+		entries = append(entries, renewal.Entry{Name: []byte(m.ID.String()), Value: text})
+	}
+	voters, _ := json.Marshal(at.GetConfState()) // it has only numbers
+	meta, err := tx.Bucket([]byte("meta")), renewal.ReplaceBucket(tx, "members", entries)
+	for name, value := range map[string][]byte{"term": binary.BigEndian.AppendUint64(nil, at.GetTerm()), "confState": voters} {
+		if meta.Get([]byte(name)) != nil {
+			err = errors.Join(err, meta.Put([]byte(name), value))
+		}
+	}
+	return err
+}
+
+func writeRaftFile(file string, head exportHead, s *raftpb.Snapshot) error {
+	line, _ := json.Marshal(head) // it has only a text and a number
+	content, err := proto.MarshalOptions{}.MarshalAppend(append(line, '\n'), s)
+	if err != nil {
+		return err
+	}
+	return journal.ReplaceFile(file, content)
+}
