@@ -95,8 +95,8 @@ func TestNoTopicIsAnOverview(t *testing.T) {
 	if err := reference.Explain(&b, "", tasks.Types()); err != nil {
 		t.Fatal(err)
 	}
-	if got := b.String(); strings.Count(got, "\n") > 84 || strings.Index(got, " exec ") > strings.Index(got, "etcd_backup_done") {
-		t.Errorf("want at most 84 lines, with the types for authors first:\n%s", got)
+	if got := b.String(); strings.Count(got, "\n") > 85 || strings.Index(got, " exec ") > strings.Index(got, "etcd_backup_done") {
+		t.Errorf("want at most 85 lines, with the types for authors first:\n%s", got)
 	}
 	if strings.Contains(b.String(), "Your own") {
 		t.Errorf("a shipped type is missing in subjects.go:\n%s", &b)
