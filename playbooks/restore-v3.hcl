@@ -184,7 +184,7 @@ phase "evidence" {
     auth_enabled  = local.offered.auth_enabled
     user_names    = local.offered.user_names
     login_problem = local.offered.login_problem
-    old_hosts     = { for name, d in local.own_data : name => d.index if d.whole || d.locked }
+    old_hosts     = [for name, d in local.own_data : name if d.whole || d.locked]
   }
 }
 

@@ -11,7 +11,7 @@ playbook "undo-restore" {
 }
 
 headline {
-  text     = local.goes_back ? "return to the cluster that run ${var.run} has replaced${local.raising}" : "make no changes: the old data is still in place"
+  text     = local.goes_back ? "return to the cluster that run ${var.run} has replaced${local.raising}${local.access_changes}" : "make no changes: the old data is still in place"
   way_back = "the restored data is set aside, not deleted"
 }
 
@@ -58,7 +58,8 @@ locals {
   goes_back    = task.found.replaced && !local.stays
   loses_writes = !local.is_automatic && length(task.found.writes) > 0
 
-  raising = task.found.rebuilt_from == "" ? "" : "; its revision is raised, and its leases get new IDs"
+  raising        = task.found.rebuilt_from == "" ? "" : "; its revision is raised, and its leases get new IDs"
+  access_changes = join("", [for text in task.found.changes : "; ${text}"])
 
   # The files with which the old data is rebuilt.
   database = "${cluster.data_dir}.rebuild-${run.id}.db"
@@ -95,6 +96,12 @@ phase "check" {
     when          = local.goes_back || !local.is_automatic
     condition     = length(local.refusal) == 0
     error_message = "The old cluster was not brought back: ${join("; ", local.refusal)}. ${local.next_step}"
+  }
+
+  task "confirm" "authentication" {
+    when    = local.goes_back && task.found.typed != ""
+    message = task.found.question
+    typed   = task.found.typed
   }
 
   task "confirm" "lose_writes" {
@@ -139,12 +146,14 @@ phase "stop" {
 
   # Clients must not see a revision twice. All members get the most recent old data, edited once.
   task "etcd_old_data_export" "export" {
-    when     = target.name == task.final.rebuilt_from
-    run      = var.run
-    lost     = local.lost
-    raise_to = task.final.raise_to
-    database = local.database
-    raft     = local.raft
+    when       = target.name == task.final.rebuilt_from
+    run        = var.run
+    lost       = local.lost
+    raise_to   = task.final.raise_to
+    users_from = task.final.users_from
+    set_login  = task.final.set_login
+    database   = local.database
+    raft       = local.raft
   }
 
   task "upload" "send_database" {

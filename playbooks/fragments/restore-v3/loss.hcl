@@ -14,6 +14,9 @@ locals {
   compared  = etcd::restore_loss(local.old_cluster, local.offered, null).count
   surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.usable]...)
 
+  # Like a salvage, a member's WAL may end with entries that another leader has replaced.
+  is_replayed = task.replay.path != null && local.from.is_member_data && contains(keys(local.own_data), coalesce(local.from.host, "localhost"))
+
   remarks = join("", [for text in task.other_sources.remarks : "; ${text}"])
 }
 
@@ -27,8 +30,8 @@ task "etcd_sources" "other_sources" {
   member_ids = local.offered.member_ids
   own_file   = !local.compared.other_history && local.compared.saved == local.offered.revision
   lost       = local.lost
-  salvaged   = local.from.salvaged_host
-  committed  = coalesce(task.salvage.complete_up_to, 0)
+  salvaged   = local.is_replayed ? local.from.host : local.from.salvaged_host
+  committed  = local.is_replayed ? task.data[local.from.host].revision : coalesce(task.salvage.complete_up_to, 0)
   members = { for name, d in local.own_data : name => {
     log_readable = d.log_readable
     revision     = d.usable ? d.revision : 0

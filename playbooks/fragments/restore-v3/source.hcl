@@ -35,9 +35,9 @@ locals {
 task "etcd_best_source" "best" {
   when       = local.named.is_new && var.snapshot_on == null && !task.before.quorum
   cluster_id = local.old_id
-  running    = anytrue([for d in local.own_data : d.locked])
+  hosts      = keys(local.own_data)
+  usable     = [for name, d in local.own_data : name if d.usable]
   revision   = task.before.revision
-  stopped    = { for name, d in local.own_data : name => d.revision + max(d.ahead, 0) if d.usable }
 }
 
 # A caller may know the snapshot only during the run. So both conditions repeat their when, or the plan would refuse.

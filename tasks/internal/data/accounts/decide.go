@@ -56,13 +56,30 @@ func Decide(user string, snapshot Summary, old *Summary) Decision {
 	return Decision{}
 }
 
+// WithoutEdits returns the decision for data that has to return as it is.
+func (d Decision) WithoutEdits(isEnabled bool) Decision {
+	switch {
+	case !d.TakesOldUsers && !d.SetsLogin:
+		return d
+	case isEnabled:
+		return Decision{Refusal: "Leave out keep_revision, so that the password is corrected. Or put the credentials of that time into the inventory."}
+	}
+	return Decision{
+		Changes:  []string{"authentication is off afterwards"},
+		Question: "Authentication is off in the old data, so each client will be able to read and write without credentials. To keep the cluster closed, leave out keep_revision.",
+		Typed:    OpenText,
+	}
+}
+
 // admit corrects data that has authentication enabled.
 func admit(user string, data Summary) Decision {
 	switch {
 	case data.LoginProblem == "":
 		return Decision{}
+	case user == renewal.Root:
+		return Decision{SetsLogin: true, Changes: []string{"the user root gets the inventory's password"}}
 	case slices.Contains(data.Users, user):
-		return Decision{SetsLogin: true, Changes: []string{"the user " + user + " gets the inventory's password"}}
+		return Decision{SetsLogin: true, Changes: []string{"the user " + user + " gets the inventory's password and the role root"}}
 	}
 	return Decision{SetsLogin: true, Changes: []string{"the inventory's user " + user + " is created, with the role root"}}
 }

@@ -20,6 +20,7 @@ func TestDecide(t *testing.T) {
 		"closed everywhere":      {"root", on("app", "root"), new(on("app", "root")), false, false, "", ""},
 		"users differ":           {"root", on("gone", "root"), new(on("late", "root")), false, false, "", "return: gone; these users vanish: late"},
 		"another password":       {"root", refusing("root"), nil, false, true, "", "root gets the inventory's password"},
+		"a later role":           {"ops", refusing("ops", "root"), nil, false, true, "", "ops gets the inventory's password and the role root"},
 		"a later user":           {"ops", refusing("root"), new(on("ops", "root")), false, true, "", "ops is created"},
 		"before enable-auth":     {"root", off, new(on("app", "root")), true, false, "", "present users and roles are kept"},
 		"and a new password":     {"root", off, new(refusing("root")), true, true, "", "kept; the user root gets"},

@@ -2,6 +2,7 @@ package renewal
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"os"
 	"slices"
@@ -30,16 +31,19 @@ type Entry struct {
 // IsEnabled reports whether clients have to log in.
 func (a Accounts) IsEnabled() bool { return bytes.Equal(findValue(a.Auth, enabledEntry), []byte{1}) }
 
+// Revision rises with each change of the accounts.
+func (a Accounts) Revision() uint64 { return decodeNumber(findValue(a.Auth, authRevisionEntry)) }
+
 // ListUsers returns the names of the users, sorted.
 func (a Accounts) ListUsers() []string {
 	return lists.Map(a.Users, func(e Entry) string { return string(e.Name) })
 }
 
-// FindHash returns the hash of a user's password; nil if the user is missing, or has no password.
-func (a Accounts) FindHash(user string) []byte {
-	var u authpb.User
-	_ = proto.Unmarshal(findValue(a.Users, user), &u) // a damaged entry admits nobody
-	return u.GetPassword()
+// FindUser returns an empty user if there is none of this name.
+func (a Accounts) FindUser(name string) *authpb.User {
+	u := &authpb.User{}
+	_ = proto.Unmarshal(findValue(a.Users, name), u) // a damaged entry admits nobody
+	return u
 }
 
 func findValue(entries []Entry, name string) []byte {
@@ -48,6 +52,14 @@ func findValue(entries []Entry, name string) []byte {
 		return nil
 	}
 	return entries[i].Value
+}
+
+// decodeNumber returns 0 for a missing entry.
+func decodeNumber(value []byte) uint64 {
+	if len(value) != 8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(value)
 }
 
 // ReadAccounts reads a database, which a running etcd may have locked.

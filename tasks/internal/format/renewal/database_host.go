@@ -75,7 +75,7 @@ func (e Edits) replaceAccounts(tx *bbolt.Tx) error {
 	)
 }
 
-// admit sets the password, and turns authentication on. A new user gets the role root, and so does the user root.
+// admit sets the password, grants the role root, and turns authentication on.
 func (e Edits) admit(tx *bbolt.Tx) error {
 	if e.Login == nil {
 		return nil
@@ -87,14 +87,11 @@ func (e Edits) admit(tx *bbolt.Tx) error {
 		return err
 	}
 	name, user := []byte(e.Login.User), &authpb.User{}
-	stored := users.Get(name)
-	if err := proto.Unmarshal(stored, user); err != nil {
+	if err := proto.Unmarshal(users.Get(name), user); err != nil {
 		return fmt.Errorf("the user %s is damaged: %w", name, err)
 	}
 	user.Name, user.Password, user.Options = name, e.Login.Hash, &authpb.UserAddOptions{}
-	if stored == nil || e.Login.User == Root {
-		user.Roles = lists.Union(user.Roles, []string{Root}) // etcd expects them sorted
-	}
+	user.Roles = lists.Union(user.Roles, []string{Root}) // etcd expects them sorted
 	if err := putMessage(users, name, user); err != nil {
 		return err
 	}
@@ -136,14 +133,6 @@ func putMessage(bucket *bbolt.Bucket, name []byte, m proto.Message) error {
 }
 
 func encodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
-
-// decodeNumber returns 0 for a missing entry.
-func decodeNumber(value []byte) uint64 {
-	if len(value) != 8 {
-		return 0
-	}
-	return binary.BigEndian.Uint64(value)
-}
 
 // Sum returns a checksum of all that Edits change in a database, apart from its rows.
 func Sum(database string) (uint32, error) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,16 +22,16 @@ func bestSourceType() *engine.Type {
 		Name: "etcd_best_source",
 		Doc: "Chooses the source with which a cluster without a quorum loses least: the continuous backup, a backup, or the data of a member. " +
 			"The task fails if there is none.",
-		Effect: engine.Read, Where: engine.Controller, Retryable: true, Usual: engine.Usual{Seconds: 0.1},
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Usual: engine.Usual{Seconds: 0.3},
 		Observe: observeBestSource, Report: reportBestSource, Plan: planBestSource,
 	})
 }
 
 type bestSourceArgs struct {
-	ClusterID string           `play:"cluster_id,nosecret" doc:"The ID of the cluster that is replaced, hex." default:"the id in the inventory"`
-	IsRunning bool             `play:"running" doc:"Whether a member runs, and so can send a snapshot." default:"false"`
-	Revision  int64            `play:"revision" doc:"The highest revision of the members that run." default:"unknown"`
-	Stopped   map[string]int64 `play:"stopped" doc:"For each host with a usable database and no running member, the highest revision that its database and WAL can have." default:"none"`
+	ClusterID string   `play:"cluster_id,nosecret" doc:"The ID of the cluster that is replaced, hex." default:"the id in the inventory"`
+	Hosts     []string `play:"hosts,nosecret" doc:"The names of the hosts that may have data of this cluster." default:"none"`
+	Usable    []string `play:"usable,nosecret" doc:"Those whose database is usable, by etcd_data_dir." default:"none"`
+	Revision  int64    `play:"revision" doc:"The highest revision of the members that answer, by etcd_remains." default:"no member answers"`
 }
 
 type bestSourceResults struct {
@@ -45,17 +45,13 @@ type bestSourceState struct {
 }
 
 func observeBestSource(ctx context.Context, l engine.Look, a bestSourceArgs) (s bestSourceState, err error) {
-	members := sources.Source{Kind: sources.Members, ClusterID: cmp.Or(a.ClusterID, l.Cluster.ID), End: time.Now(), Revision: a.Revision}
-	if a.IsRunning {
-		s.Title = "a new snapshot of a member that runs"
+	left, err := readLeft(ctx, l, a.Hosts)
+	if err != nil {
+		return s, err
 	}
-	for _, host := range slices.Sorted(maps.Keys(a.Stopped)) {
-		if a.Stopped[host] > members.Revision {
-			members.Revision = a.Stopped[host]
-			s.Snapshot, s.Title = host+":"+l.Cluster.On(host).DataDir, "the data on "+host
-		}
-	}
-	hasMembers := s.Title != ""
+	best := a.chooseMember(left, len(l.Cluster.Members))
+	members := sources.Source{Kind: sources.Members, ClusterID: cmp.Or(a.ClusterID, l.Cluster.ID), End: time.Now(), Revision: best.revision}
+	hasMembers := best.host != ""
 	if hasMembers {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, sourcesTimeout)
@@ -68,19 +64,30 @@ func observeBestSource(ctx context.Context, l engine.Look, a bestSourceArgs) (s 
 	case stored == nil && !hasMembers:
 		return s, errors.New(strings.Join(slices.Concat([]string{"no member has a usable database, and no backup was found"}, unread), "; ") +
 			". Name a snapshot with --var snapshot=/PATH, or run " + advice.Inline("repair") + ", which also tries to salvage damaged data")
-	case stored == nil, hasMembers && account.FindGain(members.ClusterID, members) == nil:
-		return s, nil
+	case stored != nil && (!hasMembers || account.FindGain(members.ClusterID, members) != nil):
+		s.Snapshot, s.Title = spellSnapshot(account.List, *stored), stored.Title
+	case best.isStopped:
+		s.Snapshot, s.Title = best.host+":"+l.Cluster.On(best.host).DataDir, "the data on "+best.host
+	case best.answers:
+		s.Title = "a new snapshot of a member that runs"
+	default:
+		return s, fmt.Errorf("%s has the most recent data, but its etcd waits for a quorum, and sends no snapshot. Use the playbook recover-quorum-v3, "+
+			"or stop etcd there and run this again", best.host)
 	}
-	s.Snapshot, s.Title = spellSnapshot(account.List, *stored), stored.Title
 	return s, nil
 }
 
-// spellSnapshot returns the value of the variable snapshot that names exactly a backup, or the end of a recording.
+// spellSnapshot returns the value of the variable snapshot for a backup, or the end of a recording. It says latest where
+// that means the same history, because only then does the restore warn of a newer backup that it passes over.
 func spellSnapshot(all sources.List, s sources.Source) string {
-	if s.Kind == sources.Backup {
-		return s.Name
+	if s.Kind == sources.Recording {
+		s.Latest = "at=" + backup.Latest
 	}
-	return sourcename.MomentPrefix + strings.TrimPrefix(all.Spell(s)[0], "at=")
+	variable, value, _ := strings.Cut(all.Spell(s)[0], "=")
+	if variable == "at" {
+		return sourcename.MomentPrefix + value
+	}
+	return value
 }
 
 // readAccount reads all backup destinations, and says why it could not read some.

@@ -141,12 +141,14 @@ func observeHealth(ctx context.Context, acc *etcdclient.Cluster, a HealthArgs) (
 	if a.Require != nil && *a.Require == "all" { // a silent member fails the task
 		acc.Look.Silence = engine.AwaitSilent
 	}
+	defer func() {
+		if etcdclient.CredentialsRefused(err) { // the members run, and will refuse again
+			err = engine.Tag(err, engine.ErrStop)
+		}
+	}()
 	acc.RecallSurvey()
 	acc.ExpectVersion()
 	s := healthState{Cluster: acc.SurveyWithRetries(ctx, 2, etcdclient.MaxSurveys)}
-	if a.WaitFor != nil && !s.Cluster.Known && s.Cluster.Refused { // the members run, and will refuse again
-		return healthState{}, engine.Tag(etcdclient.UnheardError(s.Cluster), engine.ErrStop)
-	}
 	if !s.Cluster.Known {
 		return healthState{}, etcdclient.UnheardError(s.Cluster)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/heavy"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
@@ -65,13 +66,12 @@ type restoreArgs struct {
 	LastRevision   *int64   `play:"last_revision" doc:"The highest revision that clients have seen. A revision_bump that does not exceed it is refused." default:"unknown"`
 	RenewLeases    bool     `play:"renew_leases" doc:"Give each lease a new ID, also in its keys. The TTL stays. A client then learns that its lease has ended, and a lock that nobody holds expires." default:"false"`
 	RaftIndex      *int64   `play:"raft_index" doc:"The raft index at which the cluster begins. If it is above that of the old cluster, etcd refuses the old simple tokens at once; otherwise requests with them hang." default:"the number of members"`
-	UsersFrom      *string  `play:"users_from,nosecret" doc:"The name of a host. The users and roles in its member's present data replace those of the snapshot, and so does the setting whether authentication is on." default:"those of the snapshot stay"`
-	SetLogin       bool     `play:"set_login" doc:"Give the inventory's user the inventory's password, and turn authentication on. A missing user is created with the role root. The task fails if the data would have no user root." default:"false"`
 	ServerVersion  *string  `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck  bool     `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory. Its pages are checked, but its content cannot be verified." default:"false"`
 	Consume        bool     `play:"consume" doc:"Let the snapshot itself become the database, which saves writing a copy. The file is then gone. This only applies to a copy that the run can send again: a plain file with the run's ID in its name, which etcd_snapshot_save has not written, on the file system of data_dir." default:"false"`
 	Owner          *string  `play:"owner,nosecret" doc:"The owner of the data directory." default:"cluster.user"`
 	Group          *string  `play:"group,nosecret" doc:"Its group." default:"cluster.group"`
+	accounts.Corrections
 }
 
 type restoreResults struct {

@@ -12,28 +12,30 @@ import (
 	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
 // ExportType makes the data with which all old members continue.
 func ExportType() *engine.Type {
-	return engine.Define(engine.Spec[rebuildArgs, exportState, exportResults]{
+	return engine.Define(engine.Spec[exportArgs, exportState, exportResults]{
 		Name: "etcd_old_data_export",
 		Doc: "Makes the data with which a cluster returns after a restore, from the old data that the restore has set aside on a host. " +
 			"It applies the whole WAL, raises the revision and the raft index, and gives the leases new IDs. The members and the v2 keys stay. " +
 			"The result is two private files for etcd_old_data_import. The old data is only read.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: progress.DataTimeout, Usual: engine.Usual{Seconds: 1.5, PerGiB: 15},
-		Check: rebuildArgs.check, Observe: observeExport, Plan: plans.Preparing("raise the revision of the old data", planExport), Apply: applyExport,
+		Check: exportArgs.check, Observe: observeExport, Plan: plans.Preparing("raise the revision of the old data", planExport), Apply: applyExport,
 		Settle: settleExport, Verify: verifyExport, Advance: advanceExport,
-		Footprint: func(_ context.Context, _ engine.Look, a rebuildArgs, _ exportState) engine.Footprint {
+		Footprint: func(_ context.Context, _ engine.Look, a exportArgs, _ exportState) engine.Footprint {
 			return plans.OwnerFootprint(a.Database, a.Raft)
 		},
 	})
 }
 
-// rebuildArgs is the arguments of both steps of a rebuild.
-type rebuildArgs struct {
+// RebuildArgs is the arguments of both steps of a rebuild.
+type RebuildArgs struct {
 	Run      string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore, or its beginning or end."`
 	Lost     []string `play:"lost" doc:"Names of hosts that are permanently lost." default:"none"`
 	RaiseTo  int64    `play:"raise_to,required" doc:"The revision and the raft index at which the cluster continues, as etcd_restore_check reports it."`
@@ -41,7 +43,12 @@ type rebuildArgs struct {
 	Raft     string   `play:"raft,required,abspath,nosecret" doc:"The file with its raft snapshot."`
 }
 
-func (a rebuildArgs) check() error { return checkRunID(a.Run) }
+func (a RebuildArgs) check() error { return checkRunID(a.Run) }
+
+type exportArgs struct {
+	RebuildArgs
+	accounts.Corrections
+}
 
 type exportResults struct {
 	SHA256 string `play:"sha256" doc:"The SHA-256 of the database."`
@@ -64,6 +71,8 @@ type rebuildRequest struct {
 	Database string   `json:"database"`
 	Raft     string   `json:"raft"`
 	User     string   `json:"user"` // etcd's
+
+	Edits renewal.Edits `json:"edits,omitzero"` // of the users, for the export
 }
 
 const (
@@ -72,7 +81,7 @@ const (
 )
 
 // runVerb runs a verb on the old data of the task's host.
-func (a rebuildArgs) runVerb(ctx context.Context, h engine.Hands, verb string, answer any) error {
+func (a RebuildArgs) runVerb(ctx context.Context, h engine.Hands, verb string, edits renewal.Edits, answer any) error {
 	place, err := findOwnOldPlace(ctx, h.Look, a.Run, a.Lost)
 	if err != nil {
 		return engine.Definite(err)
@@ -84,11 +93,11 @@ func (a rebuildArgs) runVerb(ctx context.Context, h engine.Hands, verb string, a
 	database, _ := h.Host.Stat(ctx, place.Member+"/snap/db") // the verb reports what is wrong with it
 	progress.Allow(h.Look, 5*database.Size)
 	defer snapfile.RepeatStatus(ctx, h.Look, "rebuilding %s", place.Member)()
-	q := rebuildRequest{Old: place, RaiseTo: a.RaiseTo, Database: a.Database, Raft: a.Raft, User: h.Cluster.User}
+	q := rebuildRequest{Old: place, RaiseTo: a.RaiseTo, Database: a.Database, Raft: a.Raft, User: h.Cluster.User, Edits: edits}
 	return snapfile.DefiniteIfAnswered(tool.Do(ctx, h.Host, h.Progress, verb, q, answer))
 }
 
-func observeExport(ctx context.Context, l engine.Look, a rebuildArgs) (exportState, error) {
+func observeExport(ctx context.Context, l engine.Look, a exportArgs) (exportState, error) {
 	raft := conn.Stream(ctx, l.Host, a.Raft)
 	defer raft.Close() // nothing was written
 	var head exportHead
@@ -105,30 +114,34 @@ func observeExport(ctx context.Context, l engine.Look, a rebuildArgs) (exportSta
 	return exportState{head.SHA256}, nil
 }
 
-func planExport(_ engine.Planning, _ rebuildArgs, s exportState) (engine.Planned, exportResults) {
+func planExport(_ engine.Planning, _ exportArgs, s exportState) (engine.Planned, exportResults) {
 	if s.SHA256 != "" {
 		return engine.Planned{Summary: "the revision of the old data is already raised"}, exportResults(s)
 	}
 	return engine.Planned{Needed: true, Summary: "copy the most recent old data, and raise its revision", Unknown: []string{"sha256"}}, exportResults{}
 }
 
-func applyExport(ctx context.Context, h engine.Hands, a rebuildArgs, s exportState) (exportResults, error) {
+func applyExport(ctx context.Context, h engine.Hands, a exportArgs, s exportState) (exportResults, error) {
 	if s.SHA256 != "" {
 		return exportResults(s), nil
 	}
+	edits, err := a.ChooseEdits(ctx, h.Look, h.RunID)
+	if err != nil {
+		return exportResults{}, engine.Definite(err)
+	}
 	var head exportHead
-	if err := a.runVerb(ctx, h, exportVerb, &head); err != nil {
+	if err := a.runVerb(ctx, h, exportVerb, edits, &head); err != nil {
 		return exportResults{}, fmt.Errorf("%w. To put the old data back as it is, run undo-restore with --var keep_revision=true, and then restart all clients", err)
 	}
 	return exportResults{head.SHA256}, nil
 }
 
-func settleExport(ctx context.Context, l engine.Look, a rebuildArgs, _ exportState) (engine.Settlement, exportResults, error) {
+func settleExport(ctx context.Context, l engine.Look, a exportArgs, _ exportState) (engine.Settlement, exportResults, error) {
 	now, err := observeExport(ctx, l, a)
 	return plans.Settlement(now.SHA256 != "", false), exportResults(now), err
 }
 
-func verifyExport(ctx context.Context, l engine.Look, a rebuildArgs, r exportResults) error {
+func verifyExport(ctx context.Context, l engine.Look, a exportArgs, r exportResults) error {
 	now, err := observeExport(ctx, l, a)
 	if err == nil && (now.SHA256 == "" || now.SHA256 != r.SHA256) {
 		return fmt.Errorf("%s is missing, or is of another attempt", a.Raft)
@@ -136,7 +149,7 @@ func verifyExport(ctx context.Context, l engine.Look, a rebuildArgs, r exportRes
 	return err
 }
 
-func advanceExport(host, _ string, a rebuildArgs, _ exportResults, w *world.World) {
+func advanceExport(host, _ string, a exportArgs, _ exportResults, w *world.World) {
 	w.Host(host).MarkUnknown(a.Database)
 	w.Host(host).MarkUnknown(a.Raft)
 }

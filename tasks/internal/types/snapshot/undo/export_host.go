@@ -72,7 +72,8 @@ func exportOldData(ctx context.Context, root onhost.Root, q rebuildRequest) (hea
 	if err != nil {
 		return head, err
 	}
-	edits := renewal.Edits{Skip: world.Skip{From: replayed.Revision, To: q.RaiseTo}, LeaseSeed: strconv.FormatInt(q.RaiseTo, 10), Index: uint64(q.RaiseTo)}
+	edits := q.Edits
+	edits.Skip, edits.Index, edits.LeaseSeed = world.Skip{From: replayed.Revision, To: q.RaiseTo}, uint64(q.RaiseTo), strconv.FormatInt(q.RaiseTo, 10)
 	head = exportHead{RaiseTo: q.RaiseTo}
 	if head.SHA256, err = editExport(ctx, root.Path(q.Database), replayed.Size, edits, members, s.GetMetadata()); err != nil {
 		return head, err

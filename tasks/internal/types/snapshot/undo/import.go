@@ -8,26 +8,27 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
 // ImportType gives an old member the result of ExportType.
 func ImportType() *engine.Type {
-	return engine.Define(engine.Spec[rebuildArgs, importState, importResults]{
+	return engine.Define(engine.Spec[RebuildArgs, importState, importResults]{
 		Name: "etcd_old_data_import",
 		Doc: "Gives the old data that a restore has set aside on a host the files of etcd_old_data_export, as if the leader had sent a " +
 			"raft snapshot. The member keeps its ID, and its former database is kept beside the old data. " +
 			"Run it on all hosts with intact old data, before etcd_restore_undo.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: progress.DataTimeout,
 		Usual: engine.Usual{Seconds: 0.75, PerGiB: 3}, Aside: []string{"kept"},
-		Check: rebuildArgs.check, Observe: observeImport, Plan: plans.Preparing("give the old data the raised revision", planImport), Apply: applyImport,
+		Check: RebuildArgs.check, Observe: observeImport, Plan: plans.Preparing("give the old data the raised revision", planImport), Apply: applyImport,
 		Settle: settleImport, Verify: verifyImport,
-		Advance: func(host, _ string, _ rebuildArgs, r importResults, w *world.World) {
+		Advance: func(host, _ string, _ RebuildArgs, r importResults, w *world.World) {
 			if r.Kept != "" { // a plan does not know it
 				w.Host(host).MarkUnknown(r.Kept)
 			}
 		},
-		Footprint: func(_ context.Context, l engine.Look, a rebuildArgs, _ importState) engine.Footprint {
+		Footprint: func(_ context.Context, l engine.Look, a RebuildArgs, _ importState) engine.Footprint {
 			return plans.OwnerFootprint(l.Cluster.DataDir, a.Database)
 		},
 	})
@@ -42,7 +43,7 @@ type importState struct {
 	Kept   string `json:"kept"`
 }
 
-func observeImport(ctx context.Context, l engine.Look, a rebuildArgs) (importState, error) {
+func observeImport(ctx context.Context, l engine.Look, a RebuildArgs) (importState, error) {
 	place, err := findOwnOldPlace(ctx, l, a.Run, a.Lost)
 	if err != nil {
 		return importState{}, err
@@ -52,7 +53,7 @@ func observeImport(ctx context.Context, l engine.Look, a rebuildArgs) (importSta
 	return importState{IsDone: old.Problem == "" && old.Applied == index && old.Index == index, Kept: place.Kept}, err
 }
 
-func planImport(p engine.Planning, _ rebuildArgs, s importState) (engine.Planned, importResults) {
+func planImport(p engine.Planning, _ RebuildArgs, s importState) (engine.Planned, importResults) {
 	if s.IsDone {
 		return engine.Planned{Summary: "the old data already has the raised revision"}, importResults{s.Kept}
 	}
@@ -63,19 +64,19 @@ func planImport(p engine.Planning, _ rebuildArgs, s importState) (engine.Planned
 	return planned, importResults{s.Kept}
 }
 
-func applyImport(ctx context.Context, h engine.Hands, a rebuildArgs, s importState) (importResults, error) {
+func applyImport(ctx context.Context, h engine.Hands, a RebuildArgs, s importState) (importResults, error) {
 	if s.IsDone {
 		return importResults{s.Kept}, nil
 	}
-	return importResults{s.Kept}, a.runVerb(ctx, h, importVerb, &struct{}{})
+	return importResults{s.Kept}, a.runVerb(ctx, h, importVerb, renewal.Edits{}, &struct{}{})
 }
 
-func settleImport(ctx context.Context, l engine.Look, a rebuildArgs, _ importState) (engine.Settlement, importResults, error) {
+func settleImport(ctx context.Context, l engine.Look, a RebuildArgs, _ importState) (engine.Settlement, importResults, error) {
 	now, err := observeImport(ctx, l, a)
 	return plans.Settlement(now.IsDone, false), importResults{now.Kept}, err
 }
 
-func verifyImport(ctx context.Context, l engine.Look, a rebuildArgs, _ importResults) error {
+func verifyImport(ctx context.Context, l engine.Look, a RebuildArgs, _ importResults) error {
 	now, err := observeImport(ctx, l, a)
 	if err == nil && !now.IsDone {
 		return fmt.Errorf("the old data is not at the raft index %d", a.RaiseTo)

@@ -12,8 +12,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
 )
 
@@ -74,23 +77,27 @@ func (h restoredHost) hasOldDataInPlace() bool { return h.Looked && h.point.HadD
 // oldCopy is the old data on one host.
 type oldCopy struct {
 	memberdata.Observation
-	host         string
-	hasBeenBuilt bool // an earlier attempt has begun to rebuild it
-	err          error
+	host      string
+	place     oldPlace
+	free      uint64 // bytes, the lower of the places that a rebuild writes to
+	isRebuilt bool   // by an earlier attempt
+	err       error
 }
 
-func (h restoredHost) readOldCopy(ctx context.Context, l engine.Look) (c oldCopy) {
-	c.host = h.Host
+func (h restoredHost) readOldCopy(ctx context.Context, l engine.Look) oldCopy {
+	dataDir := l.Cluster.On(h.Host).DataDir
+	c := oldCopy{host: h.Host, place: h.findOldPlace(dataDir)}
 	r, err := l.At(ctx, h.Host)
 	if err != nil {
 		c.err = err
 		return c
 	}
-	place := h.findOldPlace(l.Cluster.On(h.Host).DataDir)
-	answer, readErr := memberdata.Ask(ctx, r, place.request())
-	c.Observation = answer.Observation
-	c.hasBeenBuilt, err = pathstate.Exists(ctx, r, place.Kept)
-	c.err = errors.Join(readErr, err)
+	answer, readErr := memberdata.Ask(ctx, r, c.place.request())
+	isKept, keptErr := pathstate.Exists(ctx, r, c.place.Kept)
+	beside, besideErr := r.FreeBytes(ctx, path.Dir(dataDir))
+	within, withinErr := r.FreeBytes(ctx, c.place.Member)
+	c.Observation, c.free, c.err = answer.Observation, min(beside, within), errors.Join(readErr, keptErr, besideErr, withinErr)
+	c.isRebuilt = isKept && c.Index == c.Snap // its WAL ends with the raft snapshot
 	return c
 }
 
@@ -105,22 +112,71 @@ func (all restoredHosts) chooseRebuild(ctx context.Context, l engine.Look, a und
 	if failed := lists.Find(copies, func(c oldCopy) bool { return c.err != nil }); failed != nil {
 		return fmt.Errorf("reading the old data on %s: %w", failed.host, failed.err)
 	}
-	hasBegun := slices.ContainsFunc(copies, func(c oldCopy) bool { return c.hasBeenBuilt })
-	if a.KeepRevision && !hasBegun { // rebuilt and original members must not be mixed
-		return nil
-	}
 	// A member with damaged data does not start, and stays as it is.
 	copies = lists.Filter(copies, func(c oldCopy) bool { return c.Whole && c.Problem == "" && !c.Removed && c.Cluster == r.OldClusterID })
+	if why, instead := a.findRebuildObstacle(copies); why != "" {
+		r.Problems, r.Instead = []string{why}, instead
+		return nil
+	}
 	if len(copies) == 0 {
-		r.Problems = []string{"clients may have used the restored cluster, and no host has intact old data whose revision could be raised"}
-		r.Instead = "To put the old data back as it is, run " + advice.Run("undo-restore", "run="+a.Run, "keep_revision=true") + ", and then restart all clients."
 		return nil
 	}
 	best := slices.MaxFunc(copies, func(a, b oldCopy) int { return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) })
-	r.RebuiltFrom, r.Rebuilt = best.host, lists.Map(copies, func(c oldCopy) string { return c.host })
-	if !slices.ContainsFunc(all, func(h restoredHost) bool { return h.Looked && !h.Masked }) {
+	if !a.KeepRevision {
+		r.RebuiltFrom, r.Rebuilt = best.host, lists.Map(copies, func(c oldCopy) string { return c.host })
 		r.RaiseTo = world.RaiseAbove(all.findHighest(copies), time.Now())
 	}
+	if l.RunID == a.Run { // the old cluster has admitted this very run, and nobody has changed the users since
+		return nil
+	}
+	return all.chooseAccess(ctx, l, best, r)
+}
+
+// findRebuildObstacle returns a clause and sentences; both are "" if the undo can be done as it was asked for.
+func (a undoCheckArgs) findRebuildObstacle(copies []oldCopy) (why, instead string) {
+	const replaySpace = 2 * snapfile.WALSpace
+	asItIs := "To put the old data back as it is, run " + advice.Run("undo-restore", "run="+a.Run, "keep_revision=true") + ", and then restart all clients."
+	var needed uint64
+	for _, c := range copies {
+		needed = max(needed, 2*uint64(c.Size)+replaySpace)
+	}
+	rebuilt := lists.Find(copies, func(c oldCopy) bool { return c.isRebuilt })
+	full := lists.Find(copies, func(c oldCopy) bool { return c.free < needed })
+	if rebuilt != nil {
+		asItIs = "Rebuilt and original members must not be mixed, so leave out keep_revision."
+	}
+	switch {
+	case a.KeepRevision && rebuilt != nil:
+		return "an earlier attempt has already raised the revision on " + rebuilt.host, asItIs
+	case a.KeepRevision:
+		return "", ""
+	case len(copies) == 0:
+		return "clients may have used the restored cluster, and no host has intact old data whose revision could be raised", asItIs
+	case full != nil:
+		why = fmt.Sprintf("raising the revision needs %s on %s, which has %s free", size.Format(int64(needed)), full.host, size.Format(int64(full.free)))
+		return why, "Free up space there, and try again. " + asItIs
+	}
+	return "", ""
+}
+
+// chooseAccess treats the old data as a snapshot that replaces the restored cluster.
+func (all restoredHosts) chooseAccess(ctx context.Context, l engine.Look, best oldCopy, r *undoCheckResults) error {
+	returning, err := accounts.Read(ctx, l, best.host, path.Join(best.place.Member, "snap/db"))
+	if err != nil {
+		return fmt.Errorf("reading the old users on %s: %w", best.host, err)
+	}
+	present, err := accounts.ReadPresent(ctx, l, all.names(restoredHost.hasNewData))
+	if err != nil {
+		return err
+	}
+	d := accounts.Decide(l.Cluster.Auth.Username, accounts.Summarize(l.Cluster, returning), present.Summary)
+	if r.RebuiltFrom == "" {
+		d = d.WithoutEdits(returning.IsEnabled())
+	}
+	if d.Refusal != "" {
+		r.Problems, r.Instead = []string{"it would refuse the inventory's credentials"}, d.Refusal
+	}
+	r.Results = d.Report(present.Host)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/survey"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldhosts"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
@@ -53,7 +54,8 @@ type undoCheckResults struct {
 
 	Rebuilt     []string `play:"rebuilt" doc:"The hosts whose old data has to be rebuilt with a higher revision, because clients may have used the restored cluster. Empty if it had no quorum, or was in quarantine."`
 	RebuiltFrom string   `play:"rebuilt_from" doc:"The host with the most recent old data; empty if nothing is rebuilt."`
-	RaiseTo     int64    `play:"raise_to" doc:"A revision and raft index above all that the old and the restored cluster have used; 0 if nothing is rebuilt, or while a member may still run."`
+	RaiseTo     int64    `play:"raise_to" doc:"A revision and raft index above all that the old and the restored cluster have used; 0 if nothing is rebuilt. It is final only while all members are stopped."`
+	accounts.Results
 
 	ClusterID string `play:"cluster_id" doc:"The ID of the restored cluster, hex; empty if none of its WALs was read."`
 	Term      uint64 `play:"term" doc:"The raft term of the last entry that was checked for writes."`
@@ -192,6 +194,7 @@ func planUndoCheck(p engine.Planning, a undoCheckArgs, r undoCheckResults) (engi
 		planned.Summary = "all hosts answer, and no client has written to the restored cluster"
 	}
 	if r.RebuiltFrom != "" {
+		planned.Unknown = []string{"raise_to"} // it comes from the time
 		planned.Details = append(planned.Details, engine.Detail{Name: "most recent old data", Value: r.RebuiltFrom})
 	}
 	plans.AddDetails(&planned, "problem", r.Problems)
