@@ -35,7 +35,7 @@ type restoring struct {
 	confirm  string   // what has to be typed
 	gone     string   // the host whose machine is lost with the quorum; "" for none
 	revision int64    // of the data that stays
-	last     int64    // when the quorum was lost
+	later    []int64  // the revisions of the last writes before the quorum was lost
 	passed   []string // the points that the run of the last round has passed
 }
 
@@ -149,12 +149,13 @@ func (r *restoring) client(host string) *clientv3.Client {
 func (r *restoring) lose() error {
 	c := r.client("demo-etcd-1")
 	defer c.Close()
+	r.later = nil
 	for _, key := range []string{"later/1", "later/2"} {
 		put, err := c.Put(r.s.context(), key, "late")
 		if err != nil {
 			return err
 		}
-		r.last = put.Header.Revision
+		r.later = append(r.later, put.Header.Revision)
 	}
 	for _, name := range []string{"demo-etcd-2", "demo-etcd-3"} {
 		if name == r.gone {

@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // restoredEnding is what has to be equal after every run, however it was
@@ -88,7 +89,7 @@ func (r *restoring) end(data map[string]uint64, known map[string]bool) (e restor
 		if err != nil {
 			return e, err
 		}
-		e.Hash[h.Name], last[sumKeys(all.Kvs, r.last)] = sumKeys(all.Kvs, r.revision), true
+		e.Hash[h.Name], last[sumKeys(all.Kvs, all.Header.Revision)] = sumKeys(all.Kvs, r.revision), true
 		host, err := r.s.box.Host(r.s.context(), h.Name)
 		if err != nil {
 			return e, err
@@ -118,7 +119,8 @@ func (r *restoring) holds(c *clientv3.Client, e *restoredEnding) error {
 	if err != nil || len(all.Kvs) == 0 {
 		return cmp.Or(err, errors.New("the cluster has no keys"))
 	}
-	e.Lost, e.Keys = r.last-all.Kvs[0].ModRevision, all.Count
+	isLost := func(revision int64) bool { return revision > all.Kvs[0].ModRevision }
+	e.Lost, e.Keys = int64(lists.Count(r.later, isLost)), all.Count
 	return nil
 }
 

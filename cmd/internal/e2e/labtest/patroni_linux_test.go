@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -55,6 +56,24 @@ func TestPatroniJobs(t *testing.T) {
 	}
 	s.measure("rolling-restart after that", 1, func() { s.run("rolling-restart") })
 	s.runs("3.7", 1, 2, 3)
+}
+
+// TestPatroniRestore holds that Patroni works again by itself after a restore and its undo, even with simple tokens.
+func TestPatroniRestore(t *testing.T) {
+	s := newPatroniSite(t)
+	snapshot := filepath.Join(s.files, "backup.db")
+	s.etcdctl(1, "snapshot", "save", snapshot)
+	var out string
+	restore := s.measure("restore-v3, simple tokens", 1, func() {
+		out = s.run("restore-v3", "--var", "snapshot="+snapshot, "--var", "even_if_healthy=true", "--confirm", "replace the living cluster")
+	})
+	run := regexp.MustCompile(`--var\s+run=([\w-]+)`).FindStringSubmatch(out)[1]
+	undo := s.measure("undo-restore, simple tokens", 1, func() {
+		s.run("undo-restore", "--var", "run="+run, "--confirm", "lose the writes since the restore")
+	})
+	if restore.stuck > 0 || undo.stuck > 0 {
+		t.Errorf("got %+v and %+v, want that Patroni needs no restart", restore, undo)
+	}
 }
 
 // TestPatroniTokens measures what ends a JWT: a change of users, a restore, and its ttl.
@@ -140,9 +159,9 @@ func (s *patroniSite) block(language, word string) string {
 	return ""
 }
 
-func (s *patroniSite) run(playbook string, args ...string) {
+func (s *patroniSite) run(playbook string, args ...string) string {
 	s.t.Helper()
-	s.etcdplay(0, append([]string{"run", playbook, "--yes", "-i", s.inventory}, args...)...)
+	return s.etcdplay(0, append([]string{"run", playbook, "--yes", "-i", s.inventory}, args...)...)
 }
 
 func (s *patroniSite) enableJWT() {
