@@ -15,7 +15,8 @@ locals {
   surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.usable]...)
 
   # Like a salvage, a member's WAL may end with entries that another leader has replaced.
-  is_replayed = task.replay.path != null && local.from.is_member_data && contains(keys(local.own_data), coalesce(local.from.host, "localhost"))
+  is_of_member = local.from.is_member_data && contains(keys(local.own_data), coalesce(local.from.host, "localhost"))
+  is_replayed  = local.is_of_member && task.replay.path != null
 
   remarks = join("", [for text in task.other_sources.remarks : "; ${text}"])
 }

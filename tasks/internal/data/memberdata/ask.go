@@ -3,8 +3,10 @@ package memberdata
 import (
 	"context"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/layout"
 )
 
 // ReadOnHost reads a data directory on a host. log is the directory of its log; "" for the default.
@@ -12,6 +14,19 @@ import (
 func ReadOnHost(ctx context.Context, r conn.Reader, dir, log string, skipPages bool) (h Observation, err error) {
 	a, err := Ask(ctx, r, Request{DataDir: dir, WALDir: log, SkipPages: skipPages})
 	return a.Observation, err
+}
+
+// ReadMember reads the data of the member on a host, without checking its pages.
+func ReadMember(ctx context.Context, l engine.Look, host string) (h Observation, err error) {
+	if l.Host, err = l.At(ctx, host); err != nil {
+		return h, err
+	}
+	l.Cluster = l.Cluster.On(host)
+	wal, err := layout.LogOutside(ctx, l)
+	if err != nil {
+		return h, err
+	}
+	return ReadOnHost(ctx, l.Host, l.Cluster.DataDir, wal, true)
 }
 
 // Ask runs Read on a host.

@@ -11,7 +11,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
-	"github.com/etcdplay/etcdplay/tasks/internal/host/layout"
 )
 
 // leftData is what a host has of a cluster without a quorum.
@@ -24,25 +23,13 @@ type leftData struct {
 // readLeft reads only the ends of the data. Unlike etcd_data_dir, it shows the revision of a locked database.
 func readLeft(ctx context.Context, l engine.Look, hosts []string) ([]leftData, error) {
 	all := lists.MapParallel(hosts, func(host string) leftData {
-		data, err := readLeftOn(ctx, l, host)
+		data, err := memberdata.ReadMember(ctx, l, host)
 		if err != nil {
 			err = fmt.Errorf("reading the data on %s: %w", host, err)
 		}
 		return leftData{data, host, err}
 	})
 	return all, errors.Join(lists.Map(all, func(d leftData) error { return d.err })...)
-}
-
-func readLeftOn(ctx context.Context, l engine.Look, host string) (data memberdata.Observation, err error) {
-	if l.Host, err = l.At(ctx, host); err != nil {
-		return data, err
-	}
-	l.Cluster = l.Cluster.On(host)
-	wal, err := layout.LogOutside(ctx, l)
-	if err != nil {
-		return data, err
-	}
-	return memberdata.ReadOnHost(ctx, l.Host, l.Cluster.DataDir, wal, true)
 }
 
 // compareWALs orders as raft does. A longer WAL of an earlier term has entries that were never committed.

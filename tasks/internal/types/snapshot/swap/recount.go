@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
-	"github.com/etcdplay/etcdplay/tasks/internal/host/layout"
 )
 
 // recount is how far the old data of a host had come just before a swap.
@@ -27,23 +26,11 @@ func (a swapArgs) recountOldData(ctx context.Context, l engine.Look) ([]recount,
 	hosts := a.listUnswapped(ctx, l)
 	errs := make([]error, len(hosts))
 	found := lists.MapParallel(hosts, func(host string) recount {
-		h, err := readHoldingsOn(ctx, l, host)
+		h, err := memberdata.ReadMember(ctx, l, host)
 		if err != nil && !errors.Is(err, conn.ErrUnreachable) { // Q12 refuses the swap while a host is unreachable
 			errs[slices.Index(hosts, host)] = fmt.Errorf("counting the lost revisions on %s: %w", host, err)
 		}
 		return recount{Host: host, Revision: h.Revision, Ahead: h.Ahead, LastWrite: h.LastWrite}
 	})
 	return found, errors.Join(errs...)
-}
-
-func readHoldingsOn(ctx context.Context, l engine.Look, host string) (h memberdata.Observation, err error) {
-	if l.Host, err = l.At(ctx, host); err != nil {
-		return h, err
-	}
-	l.Cluster = l.Cluster.On(host)
-	wal, err := layout.LogOutside(ctx, l)
-	if err != nil {
-		return h, err
-	}
-	return memberdata.ReadOnHost(ctx, l.Host, l.Cluster.DataDir, wal, true)
 }
