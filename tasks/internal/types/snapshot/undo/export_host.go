@@ -89,9 +89,9 @@ func convertMembers(listed []memberdata.OutlineMember) (members []*membership.Me
 			return nil, err
 		}
 		members = append(members, &membership.Member{
-			ID:             id,
-			RaftAttributes: membership.RaftAttributes{PeerURLs: m.PeerURLs, IsLearner: m.Learner},
-			Attributes:     membership.Attributes{Name: m.Name},
+			ID:       id,
+			PeerURLs: m.PeerURLs, IsLearner: m.Learner,
+			Name: m.Name,
 		})
 	}
 	return members, nil
