@@ -17,8 +17,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
-// rows is more than one transaction edits. The row of revision n has the lease n%4, whose TTL is 10 times that.
-const rows = 6000
+// rows is more than two transactions edit. The row of revision n has the lease n%4, whose TTL is 10 times that.
+const rows = 12000
 
 func newDatabase(t *testing.T) *bbolt.DB {
 	db, err := bbolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, &bbolt.Options{NoSync: true})
