@@ -1,5 +1,5 @@
 // Package accounts decides who can log in to a restored cluster, from the snapshot, the old cluster and the inventory.
-// It must not change anything: package renewal makes the edits. Begin reading at Decide.
+// It must not change anything: package renewal makes the edits. Begin reading at Job.Decide.
 package accounts
 
 import (
@@ -33,10 +33,28 @@ func Summarize(c engine.Cluster, a renewal.Accounts) Summary {
 	case user == "":
 	case !slices.Contains(s.Users, user):
 		s.LoginProblem = fmt.Sprintf("the snapshot has no user %s", user)
-	case bcrypt.CompareHashAndPassword(a.FindUser(user).GetPassword(), []byte(password)) != nil:
-		s.LoginProblem = fmt.Sprintf("user %s has a different password in the snapshot", user)
-	case !slices.Contains(a.FindUser(user).GetRoles(), renewal.Root):
-		s.LoginProblem = fmt.Sprintf("user %s lacks the role root in the snapshot", user)
+	default:
+		stored := a.FindUser(user)
+		s.LoginProblem = mismatch{
+			hasOtherPassword: bcrypt.CompareHashAndPassword(stored.GetPassword(), []byte(password)) != nil,
+			lacksRole:        !slices.Contains(stored.GetRoles(), renewal.Root),
+		}.describe(user)
 	}
 	return s
+}
+
+// mismatch is how a user in the data differs from the inventory's.
+type mismatch struct{ hasOtherPassword, lacksRole bool }
+
+// describe returns the Summary.LoginProblem. Playbooks pass only that text from Summarize to Decide.
+func (m mismatch) describe(user string) string {
+	switch {
+	case m.hasOtherPassword && m.lacksRole:
+		return fmt.Sprintf("user %s has a different password in the snapshot, and lacks the role root", user)
+	case m.hasOtherPassword:
+		return fmt.Sprintf("user %s has a different password in the snapshot", user)
+	case m.lacksRole:
+		return fmt.Sprintf("user %s lacks the role root in the snapshot", user)
+	}
+	return ""
 }

@@ -15,6 +15,24 @@ const (
 	OpenText  = "restore without authentication"
 )
 
+// Job has the words for a job that puts older data in the place of a cluster's present data.
+type Job struct {
+	name     string
+	data     string // the older data
+	replaced string // the cluster with the present data
+	result   string // the cluster afterwards
+}
+
+// Restore is the Job that restores a snapshot.
+func Restore() Job {
+	return Job{name: "the restore", data: "the snapshot", replaced: "the old cluster", result: "the restored cluster"}
+}
+
+// Undo is the Job that returns to the data which a restore has set aside.
+func Undo() Job {
+	return Job{name: "the undo", data: "the old data", replaced: "the restored cluster", result: "the old cluster"}
+}
+
 // Decision says who can log in to a restored cluster, and how its data is edited for that.
 type Decision struct {
 	TakesOldUsers bool `json:"takes_old_users,omitempty"` // with their roles, in the place of the snapshot's
@@ -29,14 +47,14 @@ type Decision struct {
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// Decide makes a restored cluster admit the inventory, and keeps it as closed as the inventory and the old cluster are.
-// user is "" without an auth block. old is nil if no data of the old cluster can be read.
-func Decide(user string, snapshot Summary, old *Summary) Decision {
+// Decide makes the older data admit the inventory, and keeps it as closed as the inventory and the replaced cluster are.
+// user is "" without an auth block. old is the replaced cluster; nil if none of its data can be read.
+func (j Job) Decide(user string, snapshot Summary, old *Summary) Decision {
 	wasClosed := old != nil && old.IsEnabled
 	switch {
 	case snapshot.IsEnabled && user == "" && snapshot.LoginProblem != "":
-		return Decision{Refusal: "The snapshot has authentication enabled, but the inventory has no user, so the restored cluster would refuse etcdplay. " +
-			"Add an auth block for the user root. If the password is lost, choose a new one: the restore sets it."}
+		return Decision{Refusal: fmt.Sprintf("Authentication is on in %s, but the inventory has no user, so %s would refuse etcdplay. "+
+			"Add an auth block for the user root. If the password is lost, choose a new one: %s sets it.", j.data, j.result, j.name)}
 	case snapshot.IsEnabled:
 		d := admit(user, snapshot)
 		d.Changes = append(d.Changes, compareUsers(user, snapshot, old)...)
@@ -44,14 +62,14 @@ func Decide(user string, snapshot Summary, old *Summary) Decision {
 	case user != "" && wasClosed:
 		d := admit(user, *old)
 		d.TakesOldUsers = true
-		d.Changes = slices.Insert(d.Changes, 0, "authentication is off in the snapshot, so the present users and roles are kept")
+		d.Changes = slices.Insert(d.Changes, 0, "authentication is off in "+j.data+", so the present users and roles are kept")
 		return d
 	case user == renewal.Root:
-		return closeWithSnapshotsUsers(snapshot, old)
+		return j.closeWithOlderUsers(snapshot, old)
 	case user != "":
-		return stayOpen(fmt.Sprintf("The inventory has the user %s, but authentication can only be turned on with a password for root.", user))
+		return j.stayOpen(fmt.Sprintf("The inventory has the user %s, but authentication can only be turned on with a password for root.", user))
 	case wasClosed:
-		return stayOpen("The old cluster has authentication enabled.")
+		return j.stayOpen("Authentication is on in " + j.replaced + ".")
 	}
 	return Decision{}
 }
@@ -62,7 +80,7 @@ func (d Decision) WithoutEdits(isEnabled bool) Decision {
 	case !d.TakesOldUsers && !d.SetsLogin:
 		return d
 	case isEnabled:
-		return Decision{Refusal: "Leave out keep_revision, so that the password is corrected. Or put the credentials of that time into the inventory."}
+		return Decision{Refusal: "Leave out keep_revision, so that the user is corrected. Or put the credentials of that time into the inventory."}
 	}
 	return Decision{
 		Changes:  []string{"authentication is off afterwards"},
@@ -76,12 +94,17 @@ func admit(user string, data Summary) Decision {
 	switch {
 	case data.LoginProblem == "":
 		return Decision{}
-	case user == renewal.Root:
-		return Decision{SetsLogin: true, Changes: []string{"the user root gets the inventory's password"}}
-	case slices.Contains(data.Users, user):
-		return Decision{SetsLogin: true, Changes: []string{"the user " + user + " gets the inventory's password and the role root"}}
+	case !slices.Contains(data.Users, user):
+		return Decision{SetsLogin: true, Changes: []string{"the inventory's user " + user + " is created, with the role root"}}
 	}
-	return Decision{SetsLogin: true, Changes: []string{"the inventory's user " + user + " is created, with the role root"}}
+	gets := "the inventory's password and the role root"
+	switch data.LoginProblem {
+	case mismatch{hasOtherPassword: true}.describe(user):
+		gets = "the inventory's password"
+	case mismatch{lacksRole: true}.describe(user):
+		gets = "the role root"
+	}
+	return Decision{SetsLogin: true, Changes: []string{"the user " + user + " gets " + gets}}
 }
 
 func compareUsers(user string, snapshot Summary, old *Summary) (changes []string) {
@@ -97,25 +120,25 @@ func compareUsers(user string, snapshot Summary, old *Summary) (changes []string
 	return changes
 }
 
-func closeWithSnapshotsUsers(snapshot Summary, old *Summary) Decision {
-	cause := "the users of the old cluster cannot be read"
+func (j Job) closeWithOlderUsers(snapshot Summary, old *Summary) Decision {
+	cause := "the users of " + j.replaced + " cannot be read"
 	if old != nil {
-		cause = "it is off in the old cluster too"
+		cause = "it is off in " + j.replaced + " too"
 	}
 	admitted := listNames(lists.Union(snapshot.Users, []string{renewal.Root}))
 	return Decision{
 		SetsLogin: true,
 		Changes:   []string{"authentication is turned on, and admits only " + admitted},
-		Question: fmt.Sprintf("Authentication is off in the snapshot, and %s. The inventory has an auth block, so the restore turns authentication on. "+
-			"Only these users will be able to log in: %s. To leave the cluster open, remove the auth block.", cause, admitted),
+		Question: fmt.Sprintf("Authentication is off in %s, and %s. The inventory has an auth block, so %s turns authentication on. "+
+			"Only these users will be able to log in: %s. To leave the cluster open, remove the auth block.", j.data, cause, j.name, admitted),
 		Typed: CloseText,
 	}
 }
 
-func stayOpen(cause string) Decision {
+func (j Job) stayOpen(cause string) Decision {
 	return Decision{
 		Changes: []string{"authentication is off afterwards"},
-		Question: "Authentication is off in the snapshot, so each client will be able to read and write without credentials. " + cause +
+		Question: "Authentication is off in " + j.data + ", so each client will be able to read and write without credentials. " + cause +
 			" To keep the cluster closed, give the inventory an auth block for the user root, and start a new run.",
 		Typed: OpenText,
 	}

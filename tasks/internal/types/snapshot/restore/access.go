@@ -45,9 +45,9 @@ func observeAccess(ctx context.Context, l engine.Look, a accessArgs) (s accessSt
 	old := s.Present.Summary
 	switch {
 	case a.AuthEnabled != nil:
-		s.Decision = accounts.Decide(l.Cluster.Auth.Username, accounts.Summary{IsEnabled: *a.AuthEnabled, Users: a.UserNames, LoginProblem: a.LoginProblem}, old)
+		s.Decision = accounts.Restore().Decide(l.Cluster.Auth.Username, accounts.Summary{IsEnabled: *a.AuthEnabled, Users: a.UserNames, LoginProblem: a.LoginProblem}, old)
 	case old != nil:
-		s.Decision = accounts.Decide(l.Cluster.Auth.Username, *old, old)
+		s.Decision = accounts.Restore().Decide(l.Cluster.Auth.Username, *old, old)
 	}
 	if s.Refusal != "" {
 		return s, errors.New(s.Refusal)

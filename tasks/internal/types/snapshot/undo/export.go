@@ -131,7 +131,7 @@ func applyExport(ctx context.Context, h engine.Hands, a exportArgs, s exportStat
 	}
 	var head exportHead
 	if err := a.runVerb(ctx, h, exportVerb, edits, &head); err != nil {
-		return exportResults{}, fmt.Errorf("%w. To put the old data back as it is, run undo-restore with --var keep_revision=true, and then restart all clients", err)
+		return exportResults{}, fmt.Errorf("%w. To put the old data back as it is, run %s, and then restart all clients", err, adviseKeeping(a.Run, a.Lost))
 	}
 	return exportResults{head.SHA256}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -135,7 +136,7 @@ func (all restoredHosts) chooseRebuild(ctx context.Context, l engine.Look, a und
 // findRebuildObstacle returns a clause and sentences; both are "" if the undo can be done as it was asked for.
 func (a undoCheckArgs) findRebuildObstacle(copies []oldCopy) (why, instead string) {
 	const replaySpace = 2 * snapfile.WALSpace
-	asItIs := "To put the old data back as it is, run " + advice.Run("undo-restore", "run="+a.Run, "keep_revision=true") + ", and then restart all clients."
+	asItIs := "To put the old data back as it is, run " + adviseKeeping(a.Run, a.Lost) + ", and then restart all clients."
 	var needed uint64
 	for _, c := range copies {
 		needed = max(needed, 2*uint64(c.Size)+replaySpace)
@@ -159,6 +160,14 @@ func (a undoCheckArgs) findRebuildObstacle(copies []oldCopy) (why, instead strin
 	return "", ""
 }
 
+// adviseKeeping returns the command for an undo without a rebuild.
+func adviseKeeping(run string, lost []string) string {
+	if len(lost) == 0 {
+		return advice.Run("undo-restore", "run="+run, "keep_revision=true")
+	}
+	return advice.Run("undo-restore", "run="+run, "lost="+strings.Join(lost, ","), "keep_revision=true")
+}
+
 // chooseAccess treats the old data as a snapshot that replaces the restored cluster.
 func (all restoredHosts) chooseAccess(ctx context.Context, l engine.Look, best oldCopy, r *undoCheckResults) error {
 	returning, err := accounts.Read(ctx, l, best.host, path.Join(best.place.Member, "snap/db"))
@@ -169,7 +178,7 @@ func (all restoredHosts) chooseAccess(ctx context.Context, l engine.Look, best o
 	if err != nil {
 		return err
 	}
-	d := accounts.Decide(l.Cluster.Auth.Username, accounts.Summarize(l.Cluster, returning), present.Summary)
+	d := accounts.Undo().Decide(l.Cluster.Auth.Username, accounts.Summarize(l.Cluster, returning), present.Summary)
 	if r.RebuiltFrom == "" {
 		d = d.WithoutEdits(returning.IsEnabled())
 	}
