@@ -67,7 +67,7 @@ func (f dataFile) addTo(q *assemble.Request, at string) {
 	case f.isDatabase():
 		q.Database = at
 	case f.isReceived():
-		q.Bases = slices.Insert(q.Bases, 0, assemble.Base{Path: at, Title: "the leader's snapshot " + path.Base(f.Path)})
+		q.Bases = slices.Insert(q.Bases, 0, assemble.Base{Path: at, Title: "the leader's snapshot " + path.Base(f.Path), IsReceived: true})
 	default:
 		q.WAL = append(q.WAL, at)
 	}

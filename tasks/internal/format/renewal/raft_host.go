@@ -44,13 +44,17 @@ func (e Edits) RaiseWAL(snapDir, walDir string) error {
 }
 
 // AppendSnapshot makes a stopped member continue at a raft snapshot, as if its leader had sent that. The database of the
-// snapshot has to be on disk already, as ReceivedFile. The last write to the WAL switches the member over.
+// snapshot has to be on disk already, as ReceivedFile. The last write to the WAL switches the member over. Earlier
+// received files are then removed, as etcd does.
 func AppendSnapshot(snapDir, walDir string, s *raftpb.Snapshot) error {
 	w, _, state, err := openWAL(walDir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(saveSnapshot(w, state, snapDir, s), w.Close())
+	if err := errors.Join(saveSnapshot(w, state, snapDir, s), w.Close()); err != nil {
+		return err
+	}
+	return snap.New(zap.NewNop(), snapDir).ReleaseSnapDBs(s)
 }
 
 // SnapFile returns the file in which etcd stores a raft snapshot.

@@ -27,7 +27,7 @@ func ExportType() *engine.Type {
 			"The result is two private files for etcd_old_data_import. The old data is only read.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: progress.DataTimeout, Usual: engine.Usual{Seconds: 1.5, PerGiB: 15},
 		Check: exportArgs.check, Observe: observeExport, Plan: plans.Preparing("raise the revision of the old data", planExport), Apply: applyExport,
-		Settle: settleExport, Verify: verifyExport, Advance: advanceExport,
+		Settle: settleExport, Verify: verifyExport, Advance: advanceExport, Staged: listExportScratch,
 		Footprint: func(_ context.Context, _ engine.Look, a exportArgs, _ exportState) engine.Footprint {
 			return plans.OwnerFootprint(a.Database, a.Raft)
 		},
@@ -71,6 +71,8 @@ type rebuildRequest struct {
 	Database string   `json:"database"`
 	Raft     string   `json:"raft"`
 	User     string   `json:"user"` // etcd's
+	// Staging has all that is incomplete: a directory for the export, and a file for the import. It is replaced.
+	Staging string `json:"staging"`
 
 	Edits renewal.Edits `json:"edits,omitzero"` // of the users, for the export
 }
@@ -80,22 +82,23 @@ const (
 	importVerb = "old-data-import"
 )
 
-// runVerb runs a verb on the old data of the task's host.
-func (a RebuildArgs) runVerb(ctx context.Context, h engine.Hands, verb string, edits renewal.Edits, answer any) error {
-	place, err := findOwnOldPlace(ctx, h.Look, a.Run, a.Lost)
-	if err != nil {
-		return engine.Definite(err)
-	}
+func (a RebuildArgs) request(l engine.Look, old oldPlace, staging string) rebuildRequest {
+	return rebuildRequest{Old: old, RaiseTo: a.RaiseTo, Database: a.Database, Raft: a.Raft, User: l.Cluster.User, Staging: staging}
+}
+
+// send runs a verb on the old data of the task's host.
+func (q rebuildRequest) send(ctx context.Context, h engine.Hands, verb string, answer any) error {
 	tool, err := onhost.Find(ctx, h.Host)
 	if err != nil {
 		return engine.Definite(err)
 	}
-	database, _ := h.Host.Stat(ctx, place.Member+"/snap/db") // the verb reports what is wrong with it
+	database, _ := h.Host.Stat(ctx, q.Old.Member+"/snap/db") // the verb reports what is wrong with it
 	progress.Allow(h.Look, 5*database.Size)
-	defer snapfile.RepeatStatus(ctx, h.Look, "rebuilding %s", place.Member)()
-	q := rebuildRequest{Old: place, RaiseTo: a.RaiseTo, Database: a.Database, Raft: a.Raft, User: h.Cluster.User, Edits: edits}
+	defer snapfile.RepeatStatus(ctx, h.Look, "rebuilding %s", q.Old.Member)()
 	return snapfile.DefiniteIfAnswered(tool.Do(ctx, h.Host, h.Progress, verb, q, answer))
 }
+
+func (a exportArgs) scratchDir(run string) string { return a.Database + ".etcdplay." + run + ".part" }
 
 func observeExport(ctx context.Context, l engine.Look, a exportArgs) (exportState, error) {
 	raft := conn.Stream(ctx, l.Host, a.Raft)
@@ -125,12 +128,16 @@ func applyExport(ctx context.Context, h engine.Hands, a exportArgs, s exportStat
 	if s.SHA256 != "" {
 		return exportResults(s), nil
 	}
-	edits, err := a.ChooseEdits(ctx, h.Look, h.RunID)
+	old, err := findOwnOldPlace(ctx, h.Look, a.Run, a.Lost)
 	if err != nil {
 		return exportResults{}, engine.Definite(err)
 	}
+	q := a.request(h.Look, old, a.scratchDir(h.RunID))
+	if q.Edits, err = a.ChooseEdits(ctx, h.Look, h.RunID); err != nil {
+		return exportResults{}, engine.Definite(err)
+	}
 	var head exportHead
-	if err := a.runVerb(ctx, h, exportVerb, edits, &head); err != nil {
+	if err := q.send(ctx, h, exportVerb, &head); err != nil {
 		return exportResults{}, fmt.Errorf("%w. To put the old data back as it is, run %s, and then restart all clients", err, adviseKeeping(a.Run, a.Lost))
 	}
 	return exportResults{head.SHA256}, nil
@@ -147,6 +154,11 @@ func verifyExport(ctx context.Context, l engine.Look, a exportArgs, r exportResu
 		return fmt.Errorf("%s is missing, or is of another attempt", a.Raft)
 	}
 	return err
+}
+
+// listExportScratch returns the directory that a power cut leaves. The old data has all that is in it.
+func listExportScratch(_ context.Context, l engine.Look, a exportArgs, _ exportState) ([]engine.StagedCopy, error) {
+	return []engine.StagedCopy{{Path: a.scratchDir(l.RunID)}}, nil
 }
 
 func advanceExport(host, _ string, a exportArgs, _ exportResults, w *world.World) {

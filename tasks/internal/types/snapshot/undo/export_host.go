@@ -3,6 +3,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage"
@@ -37,15 +39,42 @@ func Verbs() []onhost.Verb {
 	return []onhost.Verb{onhost.Define(exportVerb, exportOldData), onhost.Define(importVerb, importOldData)}
 }
 
+// exportOldData gives the two files their names only when both are complete.
 func exportOldData(ctx context.Context, root onhost.Root, q rebuildRequest) (head exportHead, err error) {
-	if err := os.Remove(root.Path(q.Raft)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	work, err := scratch.Replace(root.Path(q.Staging)) // it waits for an attempt that has outlived a killed etcdplay
+	if err != nil {
 		return head, err
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(root.Path(q.Database)) // it may be missing, and purge finds it otherwise
-		}
-	}()
+	defer func() { err = cmp.Or(err, work.Close()) }()
+	if err := cmp.Or(removeIfExists(root.Path(q.Raft)), removeIfExists(root.Path(q.Database))); err != nil {
+		return head, err
+	}
+	staged := q
+	staged.Database, staged.Raft = path.Join(q.Staging, "db"), path.Join(q.Staging, "raft")
+	if head, err = writeExport(ctx, root, staged); err != nil {
+		return head, err
+	}
+	if err := renameDurably(root.Path(staged.Database), root.Path(q.Database)); err != nil {
+		return head, err
+	}
+	return head, renameDurably(root.Path(staged.Raft), root.Path(q.Raft))
+}
+
+func removeIfExists(file string) error {
+	if err := os.Remove(file); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func renameDurably(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return journal.SyncDir(filepath.Dir(to))
+}
+
+func writeExport(ctx context.Context, root onhost.Root, q rebuildRequest) (head exportHead, err error) {
 	old, err := memberdata.Read(ctx, root, q.Old.request())
 	if err != nil {
 		return head, err
@@ -150,7 +179,7 @@ func editExport(ctx context.Context, file string, size int64, edits renewal.Edit
 		return "", err
 	}
 	defer f.Close() // Sync reports a failed write
-	if err := errors.Join(f.Truncate(size), f.Sync(), journal.SyncDir(filepath.Dir(file))); err != nil {
+	if err := errors.Join(f.Truncate(size), f.Sync()); err != nil {
 		return "", err
 	}
 	sums, err := dbrows.ComputeSums(ctx, f, size)

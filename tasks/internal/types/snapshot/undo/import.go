@@ -3,12 +3,12 @@ package undo
 import (
 	"context"
 	"fmt"
+	"path"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
@@ -22,7 +22,7 @@ func ImportType() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: progress.DataTimeout,
 		Usual: engine.Usual{Seconds: 0.75, PerGiB: 3}, Aside: []string{"kept"},
 		Check: RebuildArgs.check, Observe: observeImport, Plan: plans.Preparing("give the old data the raised revision", planImport), Apply: applyImport,
-		Settle: settleImport, Verify: verifyImport,
+		Settle: settleImport, Verify: verifyImport, Staged: listPartialImport,
 		Advance: func(host, _ string, _ RebuildArgs, r importResults, w *world.World) {
 			if r.Kept != "" { // a plan does not know it
 				w.Host(host).MarkUnknown(r.Kept)
@@ -39,9 +39,13 @@ type importResults struct {
 }
 
 type importState struct {
-	IsDone bool   `json:"done"`
-	Kept   string `json:"kept"`
+	IsDone   bool `json:"done"`
+	oldPlace      // purge reads the field kept of a killed task
 }
+
+// partialFile is where the import writes the database. It has to be on the file system of snap, and etcd's user has to
+// be able to create it. etcd removes all files db.tmp* when it starts, so none stays in data that is put back.
+func (p oldPlace) partialFile(run string) string { return path.Join(p.Member, "snap", "db.tmp."+run) }
 
 func observeImport(ctx context.Context, l engine.Look, a RebuildArgs) (importState, error) {
 	place, err := findOwnOldPlace(ctx, l, a.Run, a.Lost)
@@ -50,7 +54,7 @@ func observeImport(ctx context.Context, l engine.Look, a RebuildArgs) (importSta
 	}
 	old, err := memberdata.Ask(ctx, l.Host, place.request())
 	index := uint64(a.RaiseTo)
-	return importState{IsDone: old.Problem == "" && old.Applied == index && old.Index == index, Kept: place.Kept}, err
+	return importState{IsDone: old.Problem == "" && old.Applied == index && old.Index == index, oldPlace: place}, err
 }
 
 func planImport(p engine.Planning, _ RebuildArgs, s importState) (engine.Planned, importResults) {
@@ -68,7 +72,7 @@ func applyImport(ctx context.Context, h engine.Hands, a RebuildArgs, s importSta
 	if s.IsDone {
 		return importResults{s.Kept}, nil
 	}
-	return importResults{s.Kept}, a.runVerb(ctx, h, importVerb, renewal.Edits{}, &struct{}{})
+	return importResults{s.Kept}, a.request(h.Look, s.oldPlace, s.partialFile(h.RunID)).send(ctx, h, importVerb, &struct{}{})
 }
 
 func settleImport(ctx context.Context, l engine.Look, a RebuildArgs, _ importState) (engine.Settlement, importResults, error) {
@@ -82,4 +86,12 @@ func verifyImport(ctx context.Context, l engine.Look, a RebuildArgs, _ importRes
 		return fmt.Errorf("the old data is not at the raft index %d", a.RaiseTo)
 	}
 	return err
+}
+
+// listPartialImport leaves out a database that was received completely, because the member's WAL may refer to it.
+func listPartialImport(_ context.Context, l engine.Look, _ RebuildArgs, s importState) ([]engine.StagedCopy, error) {
+	if s.Member == "" { // the state could not be read from the run journal
+		return nil, nil
+	}
+	return []engine.StagedCopy{{Path: s.partialFile(l.RunID)}}, nil
 }

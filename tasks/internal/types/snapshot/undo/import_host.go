@@ -4,6 +4,7 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -64,7 +65,7 @@ func importOldData(_ context.Context, root onhost.Root, q rebuildRequest) (done 
 	}
 	ids := former.Sys().(*syscall.Stat_t)
 	received := renewal.ReceivedFile(snapDir, s.GetMetadata().GetIndex())
-	err = journal.ReplaceFileWith(received, former.Mode().Perm(), func(f *os.File) error {
+	err = writeByWayOf(root.Path(q.Staging), received, former.Mode().Perm(), func(f *os.File) error {
 		return errors.Join(copyChecked(f, source, head.SHA256), f.Chown(int(ids.Uid), int(ids.Gid)))
 	})
 	if err != nil {
@@ -76,10 +77,23 @@ func importOldData(_ context.Context, root onhost.Root, q rebuildRequest) (done 
 	if err := giveFiles(int(ids.Uid), int(ids.Gid), snapDir, root.Path(q.Old.WAL)); err != nil {
 		return done, err
 	}
-	if err := os.Rename(received, database); err != nil {
-		return done, err
+	return done, renameDurably(received, database)
+}
+
+// writeByWayOf is journal.ReplaceFileWith for a temporary file whose name is known beforehand.
+func writeByWayOf(partial, file string, mode fs.FileMode, write func(*os.File) error) error {
+	if err := removeIfExists(partial); err != nil {
+		return err
 	}
-	return done, journal.SyncDir(snapDir)
+	f, err := os.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(partial) // it is there only after an error
+	if err := cmp.Or(write(f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return renameDurably(partial, file)
 }
 
 func readRaftFile(file string) (head exportHead, s *raftpb.Snapshot, err error) {

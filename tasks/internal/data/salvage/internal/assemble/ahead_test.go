@@ -63,7 +63,7 @@ func (c aheadCase) write(t *testing.T) (*wreck, Request) {
 	writeFile(t, q.WAL[0], walBefore)
 	w.isWALCut = true
 	if c.hasBackup {
-		q.Bases = []Base{{backup, "the backup"}}
+		q.Bases = []Base{{Path: backup, Title: "the backup"}}
 	}
 	return w, q
 }

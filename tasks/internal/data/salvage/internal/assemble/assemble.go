@@ -51,4 +51,6 @@ type Request struct {
 type Base struct {
 	Path  string
 	Title string // such as "backup 20261224T021500Z-48c6"
+	// IsReceived says that the leader has sent the database, and that the member has not put it in place yet.
+	IsReceived bool
 }

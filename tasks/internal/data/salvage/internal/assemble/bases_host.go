@@ -30,6 +30,8 @@ type snapshot struct {
 	file   *pages.File
 	root   *pages.Root
 	hasSum bool
+
+	isReceived bool // see Base
 }
 
 func (j *job) openSnapshot(ctx context.Context, b Base) error {
@@ -48,7 +50,7 @@ func (j *job) openSnapshot(ctx context.Context, b Base) error {
 		j.reject(&base{kind: FromSnapshot, title: b.Title}, "it is damaged, or is not an etcd snapshot")
 		return nil
 	}
-	j.snapshots = append(j.snapshots, snapshot{b.Title, file, root, dbrows.HasSum(int64(len(image)))})
+	j.snapshots = append(j.snapshots, snapshot{title: b.Title, file: file, root: root, hasSum: dbrows.HasSum(int64(len(image))), isReceived: b.IsReceived})
 	return nil
 }
 

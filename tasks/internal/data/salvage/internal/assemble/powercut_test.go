@@ -82,7 +82,7 @@ func TestTornEnds(t *testing.T) {
 		isComplete bool
 	}{
 		{"pages", func(*Request) {}, true},
-		{"backup", func(q *Request) { q.Bases = []Base{{backup, "backup"}} }, true},
+		{"backup", func(q *Request) { q.Bases = []Base{{Path: backup, Title: "backup"}} }, true},
 		{"later writes", func(q *Request) { q.KeepLater = true }, false},
 		{"no proven state", func(q *Request) { zeroPagesWith(t, q.Database, "/key/0") }, false},
 	} {

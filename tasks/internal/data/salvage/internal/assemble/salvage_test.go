@@ -39,7 +39,7 @@ func checkBases(t *testing.T, h *history) {
 		{"sound data, and the built-in etcd", FromDatabase, func(q *Request) { q.Etcd = "" }},
 		{"outdated database", FromDatabase, func(q *Request) { q.Database = h.backup }},
 		{"no meta pages", FromDatabase, func(q *Request) { zero(t, q.Database, 0, 2*pageSize) }},
-		{"backups", FromSnapshot, func(q *Request) { q.Database, q.Bases = "", []Base{{h.oldBackup, "old"}, {h.backup, "new"}} }},
+		{"backups", FromSnapshot, func(q *Request) { q.Database, q.Bases = "", []Base{{Path: h.oldBackup, Title: "old"}, {Path: h.backup, Title: "new"}} }},
 		{"whole WAL", FromWAL, func(q *Request) { q.Database, q.WAL = "", slices.Insert(q.WAL, 0, h.wal[0]) }},
 		{"damage in an old part of the WAL", FromDatabase, func(q *Request) { zero(t, q.WAL[1], pageSize, pageSize) }},
 	} {
@@ -57,7 +57,7 @@ func checkBrokenWAL(t *testing.T, h *history) {
 	w := h.crashAt(len(h.commits) - 1)
 	w.isWALCut = true
 	q := w.request(t)
-	q.Database, q.Bases = "", []Base{{h.backup, "backup"}}
+	q.Database, q.Bases = "", []Base{{Path: h.backup, Title: "backup"}}
 	zero(t, q.WAL[1], int64(w.commits[1].walSize), pageSize)
 	o := w.salvage(t, "broken WAL", q)
 	endsAtHole := o.CompleteUpTo == w.commits[1].revision && o.HighestRevision >= w.revision
@@ -109,7 +109,7 @@ func checkPartial(t *testing.T, h *history) {
 		}
 	}
 	q := w.request(t)
-	q.Database, q.Bases = "", []Base{{h.oldBackup, "the backup"}}
+	q.Database, q.Bases = "", []Base{{Path: h.oldBackup, Title: "the backup"}}
 	_, err := Run(t.Context(), "", q)
 	if !strings.Contains(fmt.Sprint(err), "the backup was not used as the base: it ends at index") {
 		t.Errorf("with only an old backup: got %v", err)

@@ -174,7 +174,7 @@ func TestBackupOfOtherHistory(t *testing.T) {
 	other.putMany(10, "other")
 	own.putMany(30, "own")
 	_, q := own.stop()
-	q.Database, q.Bases = "", []Base{{other.save(), "the backup"}}
+	q.Database, q.Bases = "", []Base{{Path: other.save(), Title: "the backup"}}
 	r, err := Run(t.Context(), "", q)
 	if !strings.Contains(fmt.Sprint(err), "the backup was not used as the base") {
 		t.Errorf("got %s, %v", r.Verdict(), err)
