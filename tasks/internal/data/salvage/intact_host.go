@@ -16,7 +16,7 @@ import (
 )
 
 // ReplayHere writes a snapshot of intact data with all of its WAL, within a verb on the host that has the data. dir is
-// a data directory or its directory member. The snapshot replaces the file at to.
+// a data directory or its directory member. The snapshot keeps the alarms, and replaces the file at to.
 func ReplayHere(ctx context.Context, root onhost.Root, dir, walDir, to string) (r Report, err error) {
 	found, err := listFiles(ctx, root, listRequest{dir, walDir})
 	if err != nil {
@@ -30,7 +30,7 @@ func ReplayHere(ctx context.Context, root onhost.Root, dir, walDir, to string) (
 		return r, err
 	}
 	defer func() { err = cmp.Or(err, work.Close()) }()
-	q := assemble.Request{IsIntact: true, Scratch: work.Path, To: filepath.Join(work.Path, "replayed.db")}
+	q := assemble.Request{IsIntact: true, KeepsAlarms: true, Scratch: work.Path, To: filepath.Join(work.Path, "replayed.db")}
 	for _, f := range found.Files {
 		f.addTo(&q, root.Path(f.Path))
 	}

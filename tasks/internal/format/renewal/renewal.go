@@ -45,12 +45,13 @@ type Login struct {
 
 // Buckets and entries of etcd's database.
 const (
-	keyBucket   = "key"
-	metaBucket  = "meta"
-	leaseBucket = "lease"
-	authBucket  = "auth"
-	userBucket  = "authUsers"
-	roleBucket  = "authRoles"
+	keyBucket    = "key"
+	metaBucket   = "meta"
+	leaseBucket  = "lease"
+	memberBucket = "members"
+	authBucket   = "auth"
+	userBucket   = "authUsers"
+	roleBucket   = "authRoles"
 
 	indexEntry        = "consistent_index"
 	enabledEntry      = "authEnabled"

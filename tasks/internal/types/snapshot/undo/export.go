@@ -23,7 +23,7 @@ func ExportType() *engine.Type {
 	return engine.Define(engine.Spec[exportArgs, exportState, exportResults]{
 		Name: "etcd_old_data_export",
 		Doc: "Makes the data with which a cluster returns after a restore, from the old data that the restore has set aside on a host. " +
-			"It applies the whole WAL, raises the revision and the raft index, and gives the leases new IDs. The members and the v2 keys stay. " +
+			"It applies the whole WAL, raises the revision and the raft index, and gives the leases new IDs. The members, the alarms and the v2 keys stay. " +
 			"The result is two private files for etcd_old_data_import. The old data is only read.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: progress.DataTimeout, Usual: engine.Usual{Seconds: 1.5, PerGiB: 15},
 		Check: exportArgs.check, Observe: observeExport, Plan: plans.Preparing("raise the revision of the old data", planExport), Apply: applyExport,

@@ -89,7 +89,11 @@ func writeExport(ctx context.Context, root onhost.Root, q rebuildRequest) (head 
 	if replayed.Revision >= q.RaiseTo || old.Index >= uint64(q.RaiseTo) {
 		return head, fmt.Errorf("raise_to is %d, but the old data has reached revision %d and index %d", q.RaiseTo, replayed.Revision, old.Index)
 	}
-	members, err := convertMembers(old.Outline.Members)
+	clientURLs, err := renewal.ReadClientURLs(root.Path(q.Database))
+	if err != nil {
+		return head, err
+	}
+	members, err := convertMembers(old.Outline.Members, clientURLs)
 	if err != nil {
 		return head, err
 	}
@@ -110,8 +114,8 @@ func writeExport(ctx context.Context, root onhost.Root, q rebuildRequest) (head 
 	return head, writeRaftFile(root.Path(q.Raft), head, s)
 }
 
-// convertMembers leaves out the client URLs, which each member publishes when it starts.
-func convertMembers(listed []memberdata.OutlineMember) (members []*membership.Member, err error) {
+// convertMembers keeps the client URLs. A member publishes them when it starts, but one that is down or lost does not.
+func convertMembers(listed []memberdata.OutlineMember, clientURLs map[string][]string) (members []*membership.Member, err error) {
 	for _, m := range listed {
 		id, err := types.IDFromString(m.ID)
 		if err != nil {
@@ -120,7 +124,7 @@ func convertMembers(listed []memberdata.OutlineMember) (members []*membership.Me
 		members = append(members, &membership.Member{
 			ID:       id,
 			PeerURLs: m.PeerURLs, IsLearner: m.Learner,
-			Name: m.Name,
+			Name: m.Name, ClientURLs: clientURLs[m.ID],
 		})
 	}
 	return members, nil

@@ -51,6 +51,9 @@ func (j *job) finish(ctx context.Context, r *result) (report Report, err error) 
 	for _, name := range []string{leaseBucket, authBucket, userBucket, roleBucket} {
 		others[name] = r.readBucket(name)
 	}
+	if j.KeepsAlarms {
+		others[alarmBucket] = r.readAlarms()
+	}
 	report.Size, report.SHA256, err = writeSnapshot(ctx, j.To, rows, others)
 	return report, err
 }
@@ -251,11 +254,7 @@ func (j *job) listNotes(r *result) (notes []string) {
 	if n := lists.Count(r.leases.guessed, func(id int64) bool { return leases[nameLease(id)] != nil }); n > 0 {
 		notes = append(notes, fmt.Sprintf("the TTL of %s is lost, and was set to %d seconds", prose.Count(n, "lease"), unknownTTL))
 	}
-	alarms := len(r.readBucket(alarmBucket))
-	if r.replayed > 0 {
-		alarms-- // the endMark
-	}
-	if alarms > 0 {
+	if !j.KeepsAlarms && len(r.readAlarms()) > 0 {
 		notes = append(notes, "the cluster had an active alarm, NOSPACE or CORRUPT, which the snapshot does not have")
 	}
 	return notes

@@ -41,6 +41,12 @@ const (
 // before it too. The stored index would not do: etcd 3.4 raises it only with a row.
 const endMark = 0x73616c76616765
 
+// isEndMark takes the name of an entry in the bucket of alarms, which is an etcdserverpb.AlarmMember.
+func isEndMark(alarm []byte) bool {
+	const memberField = 1
+	return rawformat.ParseMessage(alarm)[memberField].Number == endMark
+}
+
 // stallTimeout is how long etcd may go without a commit. At its start, it reads the whole database and WAL.
 const stallTimeout = 20 * time.Minute
 
@@ -196,7 +202,7 @@ type replayState struct {
 
 // readReplayState reads a database that etcd is writing. It fails if a commit comes in between.
 func readReplayState(database *os.File) (s replayState, ok bool) {
-	const largestPage, memberField = 1 << 20, 1
+	const largestPage = 1 << 20
 	tree, err := rawformat.OpenTree(database, largestPage)
 	if err != nil {
 		return s, false
@@ -207,7 +213,7 @@ func readReplayState(database *os.File) (s replayState, ok bool) {
 		return true
 	})
 	errAlarms := tree.Scan(alarmBucket, func(alarm, _ []byte, _ int64) bool {
-		hasMark = rawformat.ParseMessage(alarm)[memberField].Number == endMark
+		hasMark = isEndMark(alarm)
 		return !hasMark
 	})
 	after, err := rawformat.OpenTree(database, largestPage)

@@ -5,6 +5,7 @@ package assemble
 import (
 	"bytes"
 	"errors"
+	"maps"
 
 	"go.etcd.io/bbolt"
 
@@ -83,6 +84,13 @@ func (r *result) readBucket(name string) pages.Bucket {
 		b[string(key)] = value
 	}
 	return b
+}
+
+// readAlarms returns the cluster's alarms, without the endMark.
+func (r *result) readAlarms() pages.Bucket {
+	alarms := r.readBucket(alarmBucket)
+	maps.DeleteFunc(alarms, func(alarm string, _ []byte) bool { return isEndMark([]byte(alarm)) })
+	return alarms
 }
 
 // compare looks for each replayed revision in all pages of the member's database. On a base that lacks a key, a
