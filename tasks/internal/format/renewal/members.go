@@ -2,6 +2,11 @@ package renewal
 
 import (
 	"encoding/json"
+	"fmt"
+	"strconv"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
@@ -16,4 +21,19 @@ func ReadClientURLs(database string) (map[string][]string, error) {
 		urls[string(e.Name)] = m.ClientURLs
 	}
 	return urls, err
+}
+
+// ReadCorruptMembers returns the hex IDs that the CORRUPT alarms in a database name.
+func ReadCorruptMembers(database string) (ids []string, err error) {
+	buckets, err := readBuckets(database, alarmBucket)
+	for _, e := range buckets[alarmBucket] {
+		var alarm etcdserverpb.AlarmMember
+		if err := proto.Unmarshal(e.Name, &alarm); err != nil {
+			return nil, fmt.Errorf("%s has an invalid alarm: %w", database, err)
+		}
+		if alarm.GetAlarm() == etcdserverpb.AlarmType_CORRUPT {
+			ids = append(ids, strconv.FormatUint(alarm.GetMemberID(), 16))
+		}
+	}
+	return ids, err
 }

@@ -47,6 +47,7 @@ type Login struct {
 const (
 	keyBucket    = "key"
 	metaBucket   = "meta"
+	alarmBucket  = "alarm"
 	leaseBucket  = "lease"
 	memberBucket = "members"
 	authBucket   = "auth"

@@ -36,7 +36,11 @@ import (
 
 // Verbs lists the operations that rebuild old data on a host.
 func Verbs() []onhost.Verb {
-	return []onhost.Verb{onhost.Define(exportVerb, exportOldData), onhost.Define(importVerb, importOldData)}
+	return []onhost.Verb{onhost.Define(exportVerb, exportOldData), onhost.Define(importVerb, importOldData), onhost.Define(corruptVerb, readCorruptMembers)}
+}
+
+func readCorruptMembers(_ context.Context, root onhost.Root, database string) ([]string, error) {
+	return renewal.ReadCorruptMembers(root.Path(database))
 }
 
 // exportOldData gives the two files their names only when both are complete.

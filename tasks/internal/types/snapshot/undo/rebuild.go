@@ -12,7 +12,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
@@ -80,8 +82,9 @@ type oldCopy struct {
 	memberdata.Observation
 	host      string
 	place     oldPlace
-	free      uint64 // bytes, the lower of the places that a rebuild writes to
-	isRebuilt bool   // by an earlier attempt
+	free      uint64   // bytes, the lower of the places that a rebuild writes to
+	isRebuilt bool     // by an earlier attempt
+	corrupt   []string // the members that a CORRUPT alarm in its database names
 	err       error
 }
 
@@ -99,7 +102,21 @@ func (h restoredHost) readOldCopy(ctx context.Context, l engine.Look) oldCopy {
 	within, withinErr := r.FreeBytes(ctx, c.place.Member)
 	c.Observation, c.free, c.err = answer.Observation, min(beside, within), errors.Join(readErr, keptErr, besideErr, withinErr)
 	c.isRebuilt = isKept && c.Index == c.Snap // its WAL ends with the raft snapshot
+	if hasAlarm := c.Outline != nil && c.Outline.HasAlarm; hasAlarm && c.err == nil {
+		c.corrupt, c.err = askCorruptMembers(ctx, r, path.Join(c.place.Member, "snap/db"))
+	}
 	return c
+}
+
+const corruptVerb = "database-corrupt-members"
+
+func askCorruptMembers(ctx context.Context, r conn.Reader, database string) (ids []string, err error) {
+	tool, err := onhost.Find(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	err = tool.Ask(ctx, r, corruptVerb, database, &ids)
+	return ids, err
 }
 
 // chooseRebuild sets the results about a rebuild, or adds why it is not possible.
@@ -122,8 +139,9 @@ func (all restoredHosts) chooseRebuild(ctx context.Context, l engine.Look, a und
 	if len(copies) == 0 {
 		return nil
 	}
-	best := slices.MaxFunc(copies, func(a, b oldCopy) int { return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) })
+	best := findMostRecent(copies)
 	if !a.KeepRevision {
+		best = *chooseSource(copies) // without one, there is an obstacle
 		r.RebuiltFrom, r.Rebuilt = best.host, lists.Map(copies, func(c oldCopy) string { return c.host })
 		r.RaiseTo = world.RaiseAbove(all.findHighest(copies), time.Now())
 	}
@@ -131,6 +149,26 @@ func (all restoredHosts) chooseRebuild(ctx context.Context, l engine.Look, a und
 		return nil
 	}
 	return all.chooseAccess(ctx, l, best, r)
+}
+
+func findMostRecent(copies []oldCopy) oldCopy {
+	return slices.MaxFunc(copies, func(a, b oldCopy) int { return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) })
+}
+
+// chooseSource returns the copy that all members get; nil if each one may be corrupt or may lack writes. copies must
+// not be empty.
+func chooseSource(copies []oldCopy) *oldCopy {
+	const unknownMember = "0" // etcd cannot tell which member differs
+	corrupt := lists.FlatMap(copies, func(c oldCopy) []string { return c.corrupt })
+	if len(corrupt) == 0 || len(copies) == 1 {
+		return new(findMostRecent(copies))
+	}
+	// The alarm stops all writes, so a copy that has the alarm has them all.
+	trusted := lists.Filter(copies, func(c oldCopy) bool { return len(c.corrupt) > 0 && !slices.Contains(corrupt, c.Member) })
+	if len(trusted) == 0 || slices.Contains(corrupt, unknownMember) {
+		return nil
+	}
+	return new(findMostRecent(trusted))
 }
 
 // findRebuildObstacle returns a clause and sentences; both are "" if the undo can be done as it was asked for.
@@ -153,6 +191,8 @@ func (a undoCheckArgs) findRebuildObstacle(copies []oldCopy) (why, instead strin
 		return "", ""
 	case len(copies) == 0:
 		return "clients may have used the restored cluster, and no host has intact old data whose revision could be raised", asItIs
+	case chooseSource(copies) == nil:
+		return "the old cluster has a CORRUPT alarm, and no member's data is known to be correct and complete, so all members could get wrong data", asItIs
 	case full != nil:
 		why = fmt.Sprintf("raising the revision needs %s on %s, which has %s free", size.Format(int64(needed)), full.host, size.Format(int64(full.free)))
 		return why, "Free up space there, and try again. " + asItIs

@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -65,5 +68,53 @@ func TestRebuildNeedsSpace(t *testing.T) {
 		if c.isRefused && !strings.Contains(r.Instead, want) {
 			t.Errorf("%s: got %q, want %q", name, r.Instead, want)
 		}
+	}
+}
+
+// A CORRUPT alarm says that the members' data differs. The rebuild must not give all members the wrong version.
+func TestRebuildPassesOverCorruptMember(t *testing.T) {
+	const own, other, unknown = "own", "other", "unknown"
+	for name, c := range map[string]struct {
+		named []string // by the alarm in each host's data; "" if it has none
+		want  string
+	}{
+		"the most recent member":   {[]string{other, own}, "a"},
+		"another member":           {[]string{other, other}, "b"},
+		"and the other one lags":   {[]string{"", own}, ""},
+		"etcd does not know which": {[]string{unknown, unknown}, ""},
+		"the only member":          {[]string{own}, "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := snaptest.Hands(t, engine.Cluster{}).Look
+			l.RunID, l.At = "r1", func(context.Context, string) (conn.Reader, error) { return snaptest.Here(t), nil }
+			var copies []oldCopy
+			for i, named := range c.named {
+				h := newRestoredHost(string(rune('a' + i)))
+				h.data.path = filepath.Join(t.TempDir(), "etcd")
+				etcd := snaptest.Start(t, h.data.as("before"), nil)
+				etcd.Fill(t, 1+5*i)
+				if named != "" {
+					id := map[string]uint64{own: uint64(etcd.Etcd.Server.MemberID()), other: 7}[named]
+					alarm := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: id, Alarm: etcdserverpb.AlarmType_CORRUPT}
+					if _, err := etcd.Etcd.Server.Alarm(snaptest.Within(t, 30*time.Second), alarm); err != nil {
+						t.Fatal(err)
+					}
+				}
+				etcd.Stop()
+				l.Cluster.DataDir = h.data.path
+				copies = append(copies, h.readOldCopy(t.Context(), l))
+				if err := copies[i].err; err != nil {
+					t.Fatal(err)
+				}
+			}
+			got := ""
+			if source := chooseSource(copies); source != nil {
+				got = source.host
+			}
+			why, _ := undoCheckArgs{Run: "r1"}.findRebuildObstacle(copies)
+			if got != c.want || strings.Contains(why, "CORRUPT") != (c.want == "") {
+				t.Errorf("got %q and the obstacle %q, want %q", got, why, c.want)
+			}
+		})
 	}
 }
