@@ -61,9 +61,11 @@ locals {
   raising        = task.found.rebuilt_from == "" ? "" : "; its revision is raised, and its leases get new IDs"
   access_changes = join("", [for text in task.found.changes : "; ${text}"])
 
-  # The files with which the old data is rebuilt.
-  database = "${cluster.data_dir}.rebuild-${run.id}.db"
-  raft     = "${cluster.data_dir}.rebuild-${run.id}.raft"
+  # The files with which the old data is rebuilt. They are named after each host's data directory.
+  database_suffix = ".rebuild-${run.id}.db"
+  raft_suffix     = ".rebuild-${run.id}.raft"
+  database        = "${cluster.data_dir}${local.database_suffix}"
+  raft            = "${cluster.data_dir}${local.raft_suffix}"
 
   refusal       = concat(task.found.problems, local.loses_writes ? [] : task.found.writes)
   final_refusal = concat(task.final.problems, local.loses_writes ? [] : task.final.writes)
@@ -158,7 +160,7 @@ phase "stop" {
 
   task "upload" "send_database" {
     when      = contains(task.final.rebuilt, target.name) && target.name != task.final.rebuilt_from
-    from      = "${cluster.on[task.final.rebuilt_from].data_dir}.rebuild-${run.id}.db"
+    from      = "${cluster.on[task.final.rebuilt_from].data_dir}${local.database_suffix}"
     from_host = task.final.rebuilt_from
     path      = local.database
     sha256    = task.export[task.final.rebuilt_from].sha256
@@ -166,7 +168,7 @@ phase "stop" {
 
   task "upload" "send_raft" {
     when      = contains(task.final.rebuilt, target.name) && target.name != task.final.rebuilt_from
-    from      = "${cluster.on[task.final.rebuilt_from].data_dir}.rebuild-${run.id}.raft"
+    from      = "${cluster.on[task.final.rebuilt_from].data_dir}${local.raft_suffix}"
     from_host = task.final.rebuilt_from
     path      = local.raft
   }

@@ -149,7 +149,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	switch {
 	case h.Whole && h.Applied < h.Snap:
 		// At its start, etcd takes the database that the leader has sent with the snapshot.
-		if _, err := os.Stat(filepath.Join(snapDir, receivedName(h.Snap))); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(rawformat.ReceivedFile(snapDir, h.Snap)); errors.Is(err, fs.ErrNotExist) {
 			problems = append(problems, fmt.Sprintf("the database is outdated: it ends at index %d, but etcd replays the WAL only after the raft snapshot at %d", h.Applied, h.Snap))
 		}
 		h.Whole = h.Applied > 0 // etcd replaces a missing database by an empty one
@@ -299,16 +299,13 @@ func (h *Observation) isRemoved() bool {
 	return slices.Contains(h.Gone, h.Member) && !ignoresMark
 }
 
-// receivedName is the name of the database that the leader has sent with the raft snapshot at an index.
-func receivedName(index uint64) string { return fmt.Sprintf("%016x.snap.db", index) }
-
 // hasWholeHistory reports whether the WAL begins at the first entry, or at a database that the leader has sent.
 // Otherwise etcd may start without a database, but would then lack keys.
 func (l raftLog) hasWholeHistory(snapDir string) bool {
 	if l.from.GetIndex() == 0 {
 		return l.commit > 0 && len(l.later) == 0
 	}
-	return !isAbsent(filepath.Join(snapDir, receivedName(l.from.GetIndex())))
+	return !isAbsent(rawformat.ReceivedFile(snapDir, l.from.GetIndex()))
 }
 
 // readDB checks the pages of the database, and reads its state.

@@ -6,10 +6,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -20,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // etcd 3.5.1 to 3.5.19 store neither a promotion nor new peer URLs in the database (etcd#19563), and the
@@ -146,7 +145,7 @@ type storeNode struct {
 func (l raftLog) readSnapMembers(dir string) memberList {
 	all := memberList{}
 	var store struct{ Root storeNode }
-	s, err := snap.Read(zap.NewNop(), filepath.Join(dir, fmt.Sprintf("%016x-%016x.snap", l.from.GetTerm(), l.from.GetIndex())))
+	s, err := snap.Read(zap.NewNop(), rawformat.RaftSnapshotFile(dir, l.from.GetTerm(), l.from.GetIndex()))
 	if err != nil || json.Unmarshal(s.GetData(), &store) != nil {
 		return all
 	}

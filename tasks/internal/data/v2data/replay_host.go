@@ -37,21 +37,14 @@ func replay(ctx context.Context, root onhost.Root, q replayRequest) (a replayAns
 		return a, err
 	}
 	replaysOlderEntries := index > 0 && !isInWAL(log, index)
-	isRefused := before.hasUserData() || replaysOlderEntries
-	requests, walDamage := readRequests(ctx, log, index)
-	for _, r := range requests {
-		if !r.isAccepted() {
-			isRefused = true
-			r.apply(store)
-		}
-	}
+	hasRequests, walDamage := applyWAL(ctx, store, log, index)
 	store.DeleteExpiredKeys(time.Now()) // etcd does so every half second
 	after, err := treeOf(store)
 	if err != nil {
 		return a, err
 	}
 	a.Content = after.describe()
-	a.Refused = isRefused
+	a.Refused = before.hasUserData() || replaysOlderEntries || hasRequests
 	if damage := cmp.Or(snapshotDamage, walDamage); damage != nil {
 		a.Damage = damage.Error()
 	}
@@ -62,13 +55,20 @@ func replay(ctx context.Context, root onhost.Root, q replayRequest) (a replayAns
 // damaged data. The members in the store are those of the newest raft snapshot.
 func ReadStore(ctx context.Context, snapDir, walDir string) (v2store.Store, error) {
 	store, index, snapshotDamage := newestStore(snapDir)
-	requests, walDamage := readRequests(ctx, walDir, index)
+	_, walDamage := applyWAL(ctx, store, walDir, index)
+	return store, cmp.Or(snapshotDamage, walDamage)
+}
+
+// applyWAL applies the v2 requests of clients after an index, as far as they can be read, and reports whether there is one.
+func applyWAL(ctx context.Context, store v2store.Store, walDir string, after uint64) (hasRequests bool, damage error) {
+	requests, damage := readRequests(ctx, walDir, after)
 	for _, r := range requests {
 		if !r.isAccepted() {
+			hasRequests = true
 			r.apply(store)
 		}
 	}
-	return store, cmp.Or(snapshotDamage, walDamage)
+	return hasRequests, damage
 }
 
 func treeOf(store v2store.Store) (*node, error) {

@@ -3,7 +3,6 @@
 package dbcheck
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -108,7 +107,7 @@ func (c *Contents) readKeys(file, path string) error {
 
 // readDetails sets the other fields.
 func (c *Contents) readDetails(tx *bbolt.Tx) error {
-	if b := tx.Bucket([]byte("alarm")); b != nil {
+	if b := tx.Bucket([]byte(dbrows.AlarmBucket)); b != nil {
 		err := b.ForEach(func(k, _ []byte) error {
 			var m etcdserverpb.AlarmMember
 			if err := proto.Unmarshal(k, &m); err != nil {
@@ -122,7 +121,7 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 		}
 	}
 	c.Auth = HasAuth(tx)
-	if b := tx.Bucket([]byte("authUsers")); b != nil {
+	if b := tx.Bucket([]byte(dbrows.UserBucket)); b != nil {
 		err := b.ForEach(func(_, v []byte) error {
 			c.Users++
 			return proto.Unmarshal(v, &authpb.User{})
@@ -131,7 +130,7 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 			return Refuse(CodeCorrupt, "the snapshot has an invalid user: %v", err)
 		}
 	}
-	if b := tx.Bucket([]byte("lease")); b != nil {
+	if b := tx.Bucket([]byte(dbrows.LeaseBucket)); b != nil {
 		c.Leases = int64(b.Stats().KeyN)
 	}
 	return nil
@@ -139,8 +138,8 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 
 // HasAuth reports whether authentication is enabled in a database.
 func HasAuth(tx *bbolt.Tx) bool {
-	b := tx.Bucket([]byte("auth"))
-	return b != nil && bytes.Equal(b.Get([]byte("authEnabled")), []byte{1})
+	b := tx.Bucket([]byte(dbrows.AuthBucket))
+	return b != nil && dbrows.IsEnabled(b.Get([]byte(dbrows.EnabledEntry)))
 }
 
 // KeysIn returns the keys of a bucket, which need not exist.

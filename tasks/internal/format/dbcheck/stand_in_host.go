@@ -58,7 +58,7 @@ func TakeOver(write *bbolt.Tx, from string) error {
 	defer source.Close()
 	return source.View(func(read *bbolt.Tx) error {
 		for _, name := range restoredBuckets {
-			if err := replaceBucket(write, read, name); err != nil {
+			if err := copyBucket(write, read, name); err != nil {
 				return err
 			}
 		}
@@ -66,17 +66,22 @@ func TakeOver(write *bbolt.Tx, from string) error {
 	})
 }
 
-func replaceBucket(write, read *bbolt.Tx, name []byte) error {
+// ResetBucket returns an empty bucket, in the place of any that has this name.
+func ResetBucket(tx *bbolt.Tx, name []byte) (*bbolt.Bucket, error) {
+	if tx.Bucket(name) != nil {
+		if err := tx.DeleteBucket(name); err != nil {
+			return nil, err
+		}
+	}
+	return tx.CreateBucket(name)
+}
+
+func copyBucket(write, read *bbolt.Tx, name []byte) error {
 	from := read.Bucket(name)
 	if from == nil {
 		return nil
 	}
-	if write.Bucket(name) != nil {
-		if err := write.DeleteBucket(name); err != nil {
-			return err
-		}
-	}
-	to, err := write.CreateBucket(name)
+	to, err := ResetBucket(write, name)
 	if err != nil {
 		return err
 	}

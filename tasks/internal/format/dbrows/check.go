@@ -13,12 +13,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
-const (
-	keyBucket    = "key"
-	metaBucket   = "meta"
-	memberBucket = "members"
-)
-
 // Report describes a database that can be used.
 type Report struct {
 	Revisions
@@ -69,7 +63,7 @@ func (c *check) run(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, needed := range []string{keyBucket, metaBucket} {
+	for _, needed := range []string{KeyBucket, MetaBucket} {
 		if !slices.Contains(buckets, needed) {
 			return refuse(Foreign, c.name, "it has no bucket %q", needed)
 		}
@@ -88,11 +82,11 @@ func (c *check) readBucket(ctx context.Context, bucket string) error {
 		switch {
 		case bytes.Compare(name, previous) <= 0:
 			stopped = refuse(Corrupt, c.name, "the entries of its bucket %.40q are out of order", bucket)
-		case bucket == keyBucket:
+		case bucket == KeyBucket:
 			stopped = c.readRow(name, entry, at)
-		case bucket == metaBucket && string(name) == "consistent_index" && len(entry) == 8:
+		case bucket == MetaBucket && string(name) == IndexEntry && len(entry) == 8:
 			c.report.Applied = binary.BigEndian.Uint64(entry)
-		case bucket == memberBucket:
+		case bucket == MemberBucket:
 			c.report.Members = append(c.report.Members, parseMember(name, entry))
 		}
 		previous = name

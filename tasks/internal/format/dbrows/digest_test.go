@@ -33,8 +33,8 @@ func writeChurned(t testing.TB, random *rand.Rand, values [][]byte) []byte {
 	var passing []int
 	for first := 0; first == 0 || first < len(values)+50; first += 50 {
 		err = errors.Join(err, db.Update(func(tx *bbolt.Tx) error {
-			keys, errKeys := tx.CreateBucketIfNotExists([]byte(keyBucket))
-			_, errMeta := tx.CreateBucketIfNotExists([]byte(metaBucket))
+			keys, errKeys := tx.CreateBucketIfNotExists([]byte(KeyBucket))
+			_, errMeta := tx.CreateBucketIfNotExists([]byte(MetaBucket))
 			errs := []error{errKeys, errMeta}
 			for _, i := range passing {
 				errs = append(errs, keys.Delete(AppendRowName(nil, int64(i+2), 1)))

@@ -53,9 +53,9 @@ func TestRevisions(t *testing.T) {
 			})
 		}
 		err = errors.Join(
-			put(keyBucket, AppendRowName(nil, c.row, 0), c.row),
-			put(metaBucket, []byte(ScheduledCompaction), c.scheduled),
-			put(metaBucket, []byte(FinishedCompaction), c.finished),
+			put(KeyBucket, AppendRowName(nil, c.row, 0), c.row),
+			put(MetaBucket, []byte(ScheduledCompaction), c.scheduled),
+			put(MetaBucket, []byte(FinishedCompaction), c.finished),
 			db.Close(),
 		)
 		if err != nil {

@@ -32,8 +32,8 @@ func TestMissingRevisions(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = written.Update(func(tx *bbolt.Tx) error {
-			keys, _ := tx.CreateBucket([]byte(keyBucket)) // the database is new
-			meta, _ := tx.CreateBucket([]byte(metaBucket))
+			keys, _ := tx.CreateBucket([]byte(KeyBucket)) // the database is new
+			meta, _ := tx.CreateBucket([]byte(MetaBucket))
 			err := meta.Put([]byte(ScheduledCompaction), AppendRowName(nil, c.compacted, 0))
 			for i, revision := range c.rows {
 				entry := []byte("\x0a\x01k")

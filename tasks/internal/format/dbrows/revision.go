@@ -27,13 +27,13 @@ func ReadRevisions(tree rawformat.Tree) (r Revisions, err error) {
 	if err != nil {
 		return r, err
 	}
-	errMeta := tree.Visit(buckets[metaBucket], func(name, value []byte) bool {
+	errMeta := tree.Visit(buckets[MetaBucket], func(name, value []byte) bool {
 		if string(name) == ScheduledCompaction || string(name) == FinishedCompaction {
 			r.Compacted = max(r.Compacted, RevisionOf(value))
 		}
 		return true
 	})
-	errKeys := tree.Visit(buckets[keyBucket], func(name, _ []byte) bool {
+	errKeys := tree.Visit(buckets[KeyBucket], func(name, _ []byte) bool {
 		r.Last = RevisionOf(name)
 		return false
 	})

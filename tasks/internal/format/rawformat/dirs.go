@@ -1,6 +1,9 @@
 package rawformat
 
-import "path"
+import (
+	"fmt"
+	"path"
+)
 
 // These paths are relative to a data directory.
 const (
@@ -29,3 +32,14 @@ func (d Dirs) Database() string { return path.Join(d.Data, DatabaseFile) }
 
 // HasSeparateWAL reports whether the WAL is known to have another path than the default.
 func (d Dirs) HasSeparateWAL() bool { return d.WAL != "" && d.WAL != DefaultDirs(d.Data).WAL }
+
+// RaftSnapshotFile returns the file in which etcd stores a raft snapshot.
+func RaftSnapshotFile(snapDir string, term, index uint64) string {
+	return path.Join(snapDir, fmt.Sprintf("%016x-%016x.snap", term, index))
+}
+
+// ReceivedFile returns the database that the leader has sent with the raft snapshot at an index. etcd takes that file
+// at its start if its own database is older.
+func ReceivedFile(snapDir string, index uint64) string {
+	return path.Join(snapDir, fmt.Sprintf("%016x.snap.db", index))
+}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
@@ -29,7 +30,7 @@ type Entry struct {
 }
 
 // IsEnabled reports whether clients have to log in.
-func (a Accounts) IsEnabled() bool { return bytes.Equal(findValue(a.Auth, enabledEntry), []byte{1}) }
+func (a Accounts) IsEnabled() bool { return dbrows.IsEnabled(findValue(a.Auth, dbrows.EnabledEntry)) }
 
 // Revision rises with each change of the accounts.
 func (a Accounts) Revision() uint64 { return decodeNumber(findValue(a.Auth, authRevisionEntry)) }
@@ -64,8 +65,8 @@ func decodeNumber(value []byte) uint64 {
 
 // ReadAccounts reads a database, which a running etcd may have locked.
 func ReadAccounts(database string) (a Accounts, err error) {
-	buckets, err := readBuckets(database, authBucket, userBucket, roleBucket)
-	return Accounts{Auth: buckets[authBucket], Users: buckets[userBucket], Roles: buckets[roleBucket]}, err
+	buckets, err := readBuckets(database, dbrows.AuthBucket, dbrows.UserBucket, dbrows.RoleBucket)
+	return Accounts{Auth: buckets[dbrows.AuthBucket], Users: buckets[dbrows.UserBucket], Roles: buckets[dbrows.RoleBucket]}, err
 }
 
 var errBusy = errors.New("etcd has changed the database during each attempt to read it")

@@ -3,7 +3,6 @@
 package renewal
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,11 +10,11 @@ import (
 	"slices"
 
 	"go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
@@ -48,10 +47,10 @@ func (e Edits) raiseRevision(tx *bbolt.Tx) error {
 	if e.Skip.To == 0 {
 		return nil
 	}
-	meta, revision := tx.Bucket([]byte(metaBucket)), dbrows.AppendRowName(nil, e.Skip.To, 0)
+	meta, revision := tx.Bucket([]byte(dbrows.MetaBucket)), dbrows.AppendRowName(nil, e.Skip.To, 0)
 	text, _ := json.Marshal(append(ParseSkips(meta.Get([]byte(SkipsEntry))), e.Skip)) // it has only numbers
 	return errors.Join(
-		tx.Bucket([]byte(keyBucket)).Put(revision, []byte{}),
+		tx.Bucket([]byte(dbrows.KeyBucket)).Put(revision, []byte{}),
 		meta.Put([]byte(dbrows.ScheduledCompaction), revision),
 		meta.Put([]byte(SkipsEntry), text),
 	)
@@ -61,7 +60,7 @@ func (e Edits) raiseIndex(tx *bbolt.Tx) error {
 	if e.Index == 0 {
 		return nil
 	}
-	return tx.Bucket([]byte(metaBucket)).Put([]byte(indexEntry), encodeNumber(e.Index))
+	return tx.Bucket([]byte(dbrows.MetaBucket)).Put([]byte(dbrows.IndexEntry), dbrows.EncodeNumber(e.Index))
 }
 
 func (e Edits) replaceAccounts(tx *bbolt.Tx) error {
@@ -69,9 +68,9 @@ func (e Edits) replaceAccounts(tx *bbolt.Tx) error {
 		return nil
 	}
 	return errors.Join(
-		ReplaceBucket(tx, authBucket, e.Accounts.Auth),
-		ReplaceBucket(tx, userBucket, e.Accounts.Users),
-		ReplaceBucket(tx, roleBucket, e.Accounts.Roles),
+		ReplaceBucket(tx, dbrows.AuthBucket, e.Accounts.Auth),
+		ReplaceBucket(tx, dbrows.UserBucket, e.Accounts.Users),
+		ReplaceBucket(tx, dbrows.RoleBucket, e.Accounts.Roles),
 	)
 }
 
@@ -80,9 +79,9 @@ func (e Edits) admit(tx *bbolt.Tx) error {
 	if e.Login == nil {
 		return nil
 	}
-	auth, authErr := tx.CreateBucketIfNotExists([]byte(authBucket))
-	users, usersErr := tx.CreateBucketIfNotExists([]byte(userBucket))
-	roles, rolesErr := tx.CreateBucketIfNotExists([]byte(roleBucket))
+	auth, authErr := tx.CreateBucketIfNotExists([]byte(dbrows.AuthBucket))
+	users, usersErr := tx.CreateBucketIfNotExists([]byte(dbrows.UserBucket))
+	roles, rolesErr := tx.CreateBucketIfNotExists([]byte(dbrows.RoleBucket))
 	if err := errors.Join(authErr, usersErr, rolesErr); err != nil {
 		return err
 	}
@@ -104,15 +103,12 @@ func (e Edits) admit(tx *bbolt.Tx) error {
 		}
 	}
 	revision := max(decodeNumber(auth.Get([]byte(authRevisionEntry))), 1) + 1
-	return errors.Join(auth.Put([]byte(enabledEntry), []byte{1}), auth.Put([]byte(authRevisionEntry), encodeNumber(revision)))
+	return errors.Join(auth.Put([]byte(dbrows.EnabledEntry), []byte{1}), auth.Put([]byte(authRevisionEntry), dbrows.EncodeNumber(revision)))
 }
 
 // ReplaceBucket gives a bucket these entries, and no others.
 func ReplaceBucket(tx *bbolt.Tx, name string, entries []Entry) error {
-	if err := tx.DeleteBucket([]byte(name)); err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
-		return err
-	}
-	bucket, err := tx.CreateBucket([]byte(name))
+	bucket, err := dbcheck.ResetBucket(tx, []byte(name))
 	if err != nil {
 		return err
 	}
@@ -132,12 +128,10 @@ func putMessage(bucket *bbolt.Bucket, name []byte, m proto.Message) error {
 	return bucket.Put(name, value)
 }
 
-func encodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
-
 // Sum returns a checksum of all that Edits change in a database, apart from its rows.
 func Sum(database string) (uint32, error) {
-	names := []string{leaseBucket, authBucket, userBucket, roleBucket}
-	buckets, err := readBuckets(database, append(slices.Clone(names), metaBucket)...)
+	names := []string{dbrows.LeaseBucket, dbrows.AuthBucket, dbrows.UserBucket, dbrows.RoleBucket}
+	buckets, err := readBuckets(database, append(slices.Clone(names), dbrows.MetaBucket)...)
 	sum := crc32.NewIEEE()
 	for _, name := range names {
 		for _, e := range buckets[name] {
@@ -145,7 +139,7 @@ func Sum(database string) (uint32, error) {
 			sum.Write(e.Value)
 		}
 	}
-	sum.Write(findValue(buckets[metaBucket], indexEntry))
-	sum.Write(findValue(buckets[metaBucket], dbrows.ScheduledCompaction))
+	sum.Write(findValue(buckets[dbrows.MetaBucket], dbrows.IndexEntry))
+	sum.Write(findValue(buckets[dbrows.MetaBucket], dbrows.ScheduledCompaction))
 	return sum.Sum32(), err
 }

@@ -13,10 +13,10 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
 // newLeases has each lease with its new ID, by its old ID. No new ID is also an old one.
@@ -26,7 +26,7 @@ type newLeases map[int64]*leasepb.Lease
 func renameLeases(db *bbolt.DB, seed string) (newLeases, error) {
 	leases := newLeases{}
 	err := db.View(func(tx *bbolt.Tx) error {
-		bucket := tx.Bucket([]byte(leaseBucket))
+		bucket := tx.Bucket([]byte(dbrows.LeaseBucket))
 		if seed == "" || bucket == nil {
 			return nil
 		}
@@ -61,10 +61,10 @@ func (all newLeases) editBucket(tx *bbolt.Tx) error {
 		if err != nil {
 			return err
 		}
-		entries = append(entries, Entry{encodeNumber(uint64(lease.GetID())), value})
+		entries = append(entries, Entry{dbrows.EncodeNumber(uint64(lease.GetID())), value})
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return bytes.Compare(a.Name, b.Name) }) // bbolt is fastest in this order
-	return ReplaceBucket(tx, leaseBucket, entries)
+	return ReplaceBucket(tx, dbrows.LeaseBucket, entries)
 }
 
 // editRows gives the rows the new IDs. Each transaction holds its pages in memory, so it changes only some rows.
@@ -72,7 +72,7 @@ func (all newLeases) editRows(db *bbolt.DB) error {
 	const rowsPerTransaction, bytesPerTransaction = 4096, 8 << 20
 	for next := []byte{}; next != nil && len(all) > 0; {
 		err := db.Update(func(tx *bbolt.Tx) error {
-			bucket := tx.Bucket([]byte(keyBucket))
+			bucket := tx.Bucket([]byte(dbrows.KeyBucket))
 			var edited []Entry
 			cursor, size := bucket.Cursor(), 0
 			name, value := cursor.Seek(next)
@@ -102,7 +102,7 @@ func (all newLeases) editRows(db *bbolt.DB) error {
 
 // editRow returns nil for a row without an old lease.
 func (all newLeases) editRow(row []byte) ([]byte, error) {
-	lease := all[findLease(row)]
+	lease := all[keyset.FindNumber(row, dbrows.LeaseField)]
 	if lease == nil {
 		return nil, nil
 	}
@@ -112,20 +112,4 @@ func (all newLeases) editRow(row []byte) ([]byte, error) {
 	}
 	kv.Lease = lease.GetID()
 	return proto.Marshal(&kv)
-}
-
-// findLease returns the lease of a row without copying its value; 0 if it has none.
-func findLease(row []byte) int64 {
-	for len(row) > 0 {
-		field, _, size := protowire.ConsumeField(row)
-		if size < 0 {
-			return 0
-		}
-		if field == dbrows.LeaseField {
-			id, _ := protowire.ConsumeVarint(row[protowire.SizeTag(field):])
-			return int64(id)
-		}
-		row = row[size:]
-	}
-	return 0
 }

@@ -7,13 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // A member with edited data has to begin at a raft snapshot above all old entries. A member that replays older entries,
@@ -32,7 +33,8 @@ func (e Edits) RaiseWAL(snapDir, walDir string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(old.Close(), os.RemoveAll(walDir), os.Remove(SnapFile(snapDir, s))); err != nil {
+	former := rawformat.RaftSnapshotFile(snapDir, s.GetMetadata().GetTerm(), s.GetMetadata().GetIndex())
+	if err := errors.Join(old.Close(), os.RemoveAll(walDir), os.Remove(former)); err != nil {
 		return err
 	}
 	w, err := wal.Create(zap.NewNop(), walDir, owner)
@@ -44,8 +46,8 @@ func (e Edits) RaiseWAL(snapDir, walDir string) error {
 }
 
 // AppendSnapshot makes a stopped member continue at a raft snapshot, as if its leader had sent that. The database of the
-// snapshot has to be on disk already, as ReceivedFile. The last write to the WAL switches the member over. Earlier
-// received files are then removed, as etcd does.
+// snapshot has to be on disk already, as rawformat.ReceivedFile. The last write to the WAL switches the member over.
+// Earlier received files are then removed, as etcd does.
 func AppendSnapshot(snapDir, walDir string, s *raftpb.Snapshot) error {
 	w, _, state, err := openWAL(walDir)
 	if err != nil {
@@ -55,16 +57,6 @@ func AppendSnapshot(snapDir, walDir string, s *raftpb.Snapshot) error {
 		return err
 	}
 	return snap.New(zap.NewNop(), snapDir).ReleaseSnapDBs(s)
-}
-
-// SnapFile returns the file in which etcd stores a raft snapshot.
-func SnapFile(snapDir string, s *raftpb.Snapshot) string {
-	return filepath.Join(snapDir, fmt.Sprintf("%016x-%016x.snap", s.GetMetadata().GetTerm(), s.GetMetadata().GetIndex()))
-}
-
-// ReceivedFile returns where etcd looks for the database of a raft snapshot, if its own database is older.
-func ReceivedFile(snapDir string, index uint64) string {
-	return filepath.Join(snapDir, fmt.Sprintf("%016x.snap.db", index))
 }
 
 // openWAL opens a WAL for appending. owner has the IDs of the member and the cluster.

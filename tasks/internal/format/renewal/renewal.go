@@ -43,21 +43,8 @@ type Login struct {
 	Hash []byte `json:"hash"` // of HashPassword
 }
 
-// Buckets and entries of etcd's database.
-const (
-	keyBucket    = "key"
-	metaBucket   = "meta"
-	alarmBucket  = "alarm"
-	leaseBucket  = "lease"
-	memberBucket = "members"
-	authBucket   = "auth"
-	userBucket   = "authUsers"
-	roleBucket   = "authRoles"
-
-	indexEntry        = "consistent_index"
-	enabledEntry      = "authEnabled"
-	authRevisionEntry = "authRevision"
-)
+// authRevisionEntry is in dbrows.AuthBucket.
+const authRevisionEntry = "authRevision"
 
 // Root is the name of the user and of the role without which etcd cannot be administered.
 const Root = "root"

@@ -25,15 +25,15 @@ func newDatabase(t *testing.T) *bbolt.DB {
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
 	must(t, db.Update(func(tx *bbolt.Tx) (err error) {
-		for _, name := range []string{keyBucket, metaBucket, leaseBucket} {
+		for _, name := range []string{dbrows.KeyBucket, dbrows.MetaBucket, dbrows.LeaseBucket} {
 			err = errors.Join(err, ReplaceBucket(tx, name, nil))
 		}
 		for id := int64(1); id < 4; id++ {
-			err = errors.Join(err, putMessage(tx.Bucket([]byte(leaseBucket)), encodeNumber(uint64(id)), &leasepb.Lease{ID: id, TTL: 10 * id}))
+			err = errors.Join(err, putMessage(tx.Bucket([]byte(dbrows.LeaseBucket)), dbrows.EncodeNumber(uint64(id)), &leasepb.Lease{ID: id, TTL: 10 * id}))
 		}
 		for n := int64(2); n < rows; n++ {
-			row := &mvccpb.KeyValue{Key: encodeNumber(uint64(n)), ModRevision: n, Value: []byte("value"), Lease: n % 4}
-			err = errors.Join(err, putMessage(tx.Bucket([]byte(keyBucket)), dbrows.AppendRowName(nil, n, 0), row))
+			row := &mvccpb.KeyValue{Key: dbrows.EncodeNumber(uint64(n)), ModRevision: n, Value: []byte("value"), Lease: n % 4}
+			err = errors.Join(err, putMessage(tx.Bucket([]byte(dbrows.KeyBucket)), dbrows.AppendRowName(nil, n, 0), row))
 		}
 		return err
 	}))
@@ -55,10 +55,10 @@ func TestLeasesGetNewIDs(t *testing.T) {
 	}
 	must(t, edits.Apply(db, nil))
 	must(t, db.View(func(tx *bbolt.Tx) error {
-		return tx.Bucket([]byte(keyBucket)).ForEach(func(_, value []byte) error {
+		return tx.Bucket([]byte(dbrows.KeyBucket)).ForEach(func(_, value []byte) error {
 			row, lease := &mvccpb.KeyValue{}, &leasepb.Lease{}
 			must(t, proto.Unmarshal(value, row))
-			must(t, proto.Unmarshal(tx.Bucket([]byte(leaseBucket)).Get(encodeNumber(uint64(row.Lease))), lease))
+			must(t, proto.Unmarshal(tx.Bucket([]byte(dbrows.LeaseBucket)).Get(dbrows.EncodeNumber(uint64(row.Lease))), lease))
 			old := row.ModRevision % 4
 			if (row.Lease == old) != (old == 0) || lease.ID != row.Lease || lease.TTL != 10*old || string(row.Value) != "value" {
 				t.Fatalf("the row %v has the lease %v", row, lease)

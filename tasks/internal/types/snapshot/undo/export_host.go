@@ -5,7 +5,6 @@ package undo
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -202,8 +201,8 @@ func putRaftState(tx *bbolt.Tx, members []*membership.Member, at *raftpb.Snapsho
 		entries = append(entries, renewal.Entry{Name: []byte(m.ID.String()), Value: text})
 	}
 	voters, _ := json.Marshal(at.GetConfState()) // it has only numbers
-	meta, err := tx.Bucket([]byte("meta")), renewal.ReplaceBucket(tx, "members", entries)
-	for name, value := range map[string][]byte{"term": binary.BigEndian.AppendUint64(nil, at.GetTerm()), "confState": voters} {
+	meta, err := tx.Bucket([]byte(dbrows.MetaBucket)), renewal.ReplaceBucket(tx, dbrows.MemberBucket, entries)
+	for name, value := range map[string][]byte{"term": dbrows.EncodeNumber(at.GetTerm()), "confState": voters} {
 		if meta.Get([]byte(name)) != nil {
 			err = errors.Join(err, meta.Put([]byte(name), value))
 		}

@@ -66,7 +66,7 @@ func TestRebuildKeepsClientURLs(t *testing.T) {
 	var got []string
 	b.check(dbcheck.Edit(b.old+"/member/snap/db", func(db *bbolt.DB) error {
 		return db.View(func(tx *bbolt.Tx) error {
-			return tx.Bucket([]byte("members")).ForEach(func(_, text []byte) error {
+			return tx.Bucket([]byte(dbrows.MemberBucket)).ForEach(func(_, text []byte) error {
 				var m dbrows.Member
 				err := json.Unmarshal(text, &m)
 				got = append(got, m.ClientURLs...)

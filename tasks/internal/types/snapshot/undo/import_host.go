@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/scratch"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/owner"
 )
@@ -64,7 +65,7 @@ func importOldData(_ context.Context, root onhost.Root, q rebuildRequest) (done 
 		return done, err
 	}
 	ids := former.Sys().(*syscall.Stat_t)
-	received := renewal.ReceivedFile(snapDir, s.GetMetadata().GetIndex())
+	received := rawformat.ReceivedFile(snapDir, s.GetMetadata().GetIndex())
 	err = writeByWayOf(root.Path(q.Staging), received, former.Mode().Perm(), func(f *os.File) error {
 		return errors.Join(copyChecked(f, source, head.SHA256), f.Chown(int(ids.Uid), int(ids.Gid)))
 	})

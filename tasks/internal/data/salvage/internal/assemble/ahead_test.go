@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/pages"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // aheadCase is a member that writes 29 keys and /last, and starts again, perhaps on a damaged database. The WAL then
@@ -74,9 +75,9 @@ func TestDatabaseAhead(t *testing.T) {
 		writeFile(t, path, bytes.ReplaceAll(readFile(t, path), []byte("last"+aheadValue), []byte("lost"+aheadValue)))
 	}
 	rewind := func(t *testing.T, path string) { // etcd then applies the last puts again
-		editBucket(t, path, metaBucket, func(b *bbolt.Bucket) error {
-			index := binary.BigEndian.Uint64(b.Get([]byte(indexEntry)))
-			return b.Put([]byte(indexEntry), encodeNumber(index-3))
+		editBucket(t, path, dbrows.MetaBucket, func(b *bbolt.Bucket) error {
+			index := binary.BigEndian.Uint64(b.Get([]byte(dbrows.IndexEntry)))
+			return b.Put([]byte(dbrows.IndexEntry), dbrows.EncodeNumber(index-3))
 		})
 	}
 	type steps = []func(*writer)

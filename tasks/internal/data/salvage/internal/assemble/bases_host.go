@@ -213,7 +213,7 @@ func (b beginning) isAt(n *pages.Node) bool {
 
 // hasMember reports whether the member that has written the WAL is in a root's member list.
 func (j *job) hasMember(root *pages.Root) bool {
-	members, _ := root.Read(memberBucket) // it is empty then
+	members, _ := root.Read(dbrows.MemberBucket) // it is empty then
 	return members[strconv.FormatUint(j.wal.Member, 16)] != nil
 }
 

@@ -3,8 +3,6 @@
 package assemble
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"strconv"
@@ -16,21 +14,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
-const (
-	keyBucket     = "key"
-	metaBucket    = "meta"
-	leaseBucket   = "lease"
-	alarmBucket   = "alarm"
-	clusterBucket = "cluster"
-	memberBucket  = "members"
-	removedBucket = "members_removed"
-	authBucket    = "auth"
-	userBucket    = "authUsers"
-	roleBucket    = "authRoles"
-
-	indexEntry = "consistent_index"
-)
-
 // unknownTTL is the TTL in seconds of a lease whose entry is lost. It leaves the lease's owner time to come back.
 const unknownTTL = 3600
 
@@ -38,16 +21,16 @@ const unknownTTL = 3600
 type buckets map[string]pages.Bucket
 
 func hasAuth(root *pages.Root) bool {
-	auth, _ := root.Read(authBucket) // it is empty then
-	return bytes.Equal(auth["authEnabled"], []byte{1})
+	auth, _ := root.Read(dbrows.AuthBucket) // it is empty then
+	return dbrows.IsEnabled(auth[dbrows.EnabledEntry])
 }
 
 // readAuth returns empty buckets unless all three are intact.
 func readAuth(root *pages.Root) (all buckets, isIntact bool) {
 	all = buckets{}
-	for _, name := range []string{authBucket, userBucket, roleBucket} {
+	for _, name := range []string{dbrows.AuthBucket, dbrows.UserBucket, dbrows.RoleBucket} {
 		if all[name], isIntact = root.Read(name); !isIntact {
-			return buckets{authBucket: {}, userBucket: {}, roleBucket: {}}, false
+			return buckets{dbrows.AuthBucket: {}, dbrows.UserBucket: {}, dbrows.RoleBucket: {}}, false
 		}
 	}
 	return all, true
@@ -80,9 +63,7 @@ func (j *job) chooseRoot(span *entries.Span, index uint64) (root *pages.Root, ch
 	return nil, 0
 }
 
-func encodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
-
-func nameLease(id int64) string { return string(encodeNumber(uint64(id))) }
+func nameLease(id int64) string { return string(dbrows.EncodeNumber(uint64(id))) }
 
 // encodeLease returns a leasepb.Lease.
 func encodeLease(id, ttl int64) (b []byte) {
@@ -103,7 +84,7 @@ type leaseSet struct {
 
 // findLeases corrects the leases of the base's root, which may be of another moment, by the WAL and by the rows.
 func (j *job) findLeases(b *base) leaseSet {
-	bucket, isIntact := b.root.Read(leaseBucket)
+	bucket, isIntact := b.root.Read(dbrows.LeaseBucket)
 	s := leaseSet{bucket: bucket}
 	if b.kind != FromDatabase {
 		s.isUncertain = b.root != nil && !isIntact
@@ -188,21 +169,21 @@ func (j *job) describeCluster(b *base, compacted int64) buckets {
 	if len(j.file.Roots) > 0 && (root == nil || root.Index < j.findApplied()) {
 		root = j.file.Roots[0]
 	}
-	all := buckets{alarmBucket: {}}
-	for _, name := range []string{metaBucket, clusterBucket, memberBucket, removedBucket} {
+	all := buckets{dbrows.AlarmBucket: {}}
+	for _, name := range []string{dbrows.MetaBucket, dbrows.ClusterBucket, dbrows.MemberBucket, dbrows.RemovedBucket} {
 		all[name], _ = root.Read(name) // a restore needs none of them
 	}
-	meta := all[metaBucket]
+	meta := all[dbrows.MetaBucket]
 	delete(meta, dbrows.ScheduledCompaction)
 	delete(meta, dbrows.FinishedCompaction)
 	maps.Copy(meta, describeCompaction(compacted))
 	index := max(b.index, b.span.Last())
-	meta[indexEntry] = encodeNumber(index)
+	meta[dbrows.IndexEntry] = dbrows.EncodeNumber(index)
 	if meta["term"] != nil && b.span.Has(index) {
-		meta["term"] = encodeNumber(b.span.At(index).Term)
+		meta["term"] = dbrows.EncodeNumber(b.span.At(index).Term)
 	}
-	if len(all[memberBucket]) == 0 && j.wal.Member != 0 { // restore-v3 recognizes a history by its members
-		all[memberBucket][strconv.FormatUint(j.wal.Member, 16)] = fmt.Appendf(nil, `{"id":%d}`, j.wal.Member)
+	if len(all[dbrows.MemberBucket]) == 0 && j.wal.Member != 0 { // restore-v3 recognizes a history by its members
+		all[dbrows.MemberBucket][strconv.FormatUint(j.wal.Member, 16)] = fmt.Appendf(nil, `{"id":%d}`, j.wal.Member)
 	}
 	return all
 }

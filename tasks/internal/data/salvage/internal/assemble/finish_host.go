@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/pages"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/keyset"
 )
 
@@ -48,11 +49,11 @@ func (j *job) finish(ctx context.Context, r *result) (report Report, err error) 
 		rows, compacted = j.describePartial(r, &report), r.revision
 	}
 	others := j.describeCluster(b, compacted)
-	for _, name := range []string{leaseBucket, authBucket, userBucket, roleBucket} {
+	for _, name := range []string{dbrows.LeaseBucket, dbrows.AuthBucket, dbrows.UserBucket, dbrows.RoleBucket} {
 		others[name] = r.readBucket(name)
 	}
 	if j.KeepsAlarms {
-		others[alarmBucket] = r.readAlarms()
+		others[dbrows.AlarmBucket] = r.readAlarms()
 	}
 	report.Size, report.SHA256, err = writeSnapshot(ctx, j.To, rows, others)
 	return report, err
@@ -162,7 +163,7 @@ func (j *job) findHighest(r *result) int64 {
 // the WAL records a commit only with the next write, and clients may have got an answer.
 func (j *job) findCommitted(r *result) int64 {
 	b := r.base
-	members, _ := b.root.Read(memberBucket) // it is empty then
+	members, _ := b.root.Read(dbrows.MemberBucket) // it is empty then
 	var known uint64
 	if b.root != nil {
 		known = b.root.Index
@@ -229,7 +230,7 @@ func (j *job) listUnproven(r *result) (all []string) {
 			releases.Minor(j.etcd.version), cmp.Or(written, "of an unknown version")))
 	}
 	if b.kind == FromDatabase && r.hasUsers {
-		isInRoot := b.root.IsInline(userBucket) && b.root.IsInline(roleBucket)
+		isInRoot := b.root.IsInline(dbrows.UserBucket) && b.root.IsInline(dbrows.RoleBucket)
 		if !isInRoot || b.root.Index+1 < b.span.First {
 			all = append(all, "the last changes of users and roles may be missing")
 		}
@@ -250,7 +251,7 @@ func (j *job) listNotes(r *result) (notes []string) {
 	if !r.hasUsers && !r.base.span.HasUsers() {
 		notes = append(notes, "any users and roles are lost, and authentication is off in the snapshot; no request in the WAL has used it")
 	}
-	leases := r.readBucket(leaseBucket)
+	leases := r.readBucket(dbrows.LeaseBucket)
 	if n := lists.Count(r.leases.guessed, func(id int64) bool { return leases[nameLease(id)] != nil }); n > 0 {
 		notes = append(notes, fmt.Sprintf("the TTL of %s is lost, and was set to %d seconds", prose.Count(n, "lease"), unknownTTL))
 	}

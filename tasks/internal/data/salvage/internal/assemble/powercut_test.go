@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/pages"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
 // cutPower models a disk that ignores flushes. Each block that the last commits have written, to the database or to the
@@ -89,7 +90,7 @@ func TestTornEnds(t *testing.T) {
 		q := files
 		q.Scratch = t.TempDir()
 		q.Database, q.To = writeFile(t, filepath.Join(q.Scratch, "db"), readFile(t, files.Database)), filepath.Join(t.TempDir(), "salvaged.db")
-		zeroPagesWith(t, q.Database, "/last/", "/lost/", indexEntry)
+		zeroPagesWith(t, q.Database, "/last/", "/lost/", dbrows.IndexEntry)
 		c.change(&q)
 		o := w.salvage(t, c.name, q)
 		if o.Complete != c.isComplete || o.HighestRevision != 61 || (len(q.Bases) > 0 && o.BaseKind != FromSnapshot) {

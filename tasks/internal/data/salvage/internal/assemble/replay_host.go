@@ -57,9 +57,9 @@ func (j *job) replay(ctx context.Context, b *base) (*result, error) {
 	r := &result{base: b, leases: j.findLeases(b)}
 	others, hasUsers := readAuth(b.root)
 	r.hasUsers = hasUsers || b.kind == FromWAL
-	others[leaseBucket], others[metaBucket] = r.leases.bucket, describeCompaction(b.findFirstCompaction())
+	others[dbrows.LeaseBucket], others[dbrows.MetaBucket] = r.leases.bucket, describeCompaction(b.findFirstCompaction())
 	if !b.isAtPut {
-		others[alarmBucket], _ = b.root.Read(alarmBucket) // it is small enough to be in the root's page
+		others[dbrows.AlarmBucket], _ = b.root.Read(dbrows.AlarmBucket) // it is small enough to be in the root's page
 	}
 	if err := createMember(ctx, dir); err != nil {
 		return nil, fmt.Errorf("creating a data directory for the replay: %w", err)
@@ -120,7 +120,8 @@ func createMember(ctx context.Context, dir string) error {
 	}
 	empty := filepath.Join(dir, "empty.db")
 	noRows := func(func(pages.Row) bool) {}
-	if _, err := writeDatabase(ctx, empty, noRows, buckets{metaBucket: {}, memberBucket: {}, removedBucket: {}, alarmBucket: {}}); err != nil {
+	needed := buckets{dbrows.MetaBucket: {}, dbrows.MemberBucket: {}, dbrows.RemovedBucket: {}, dbrows.AlarmBucket: {}}
+	if _, err := writeDatabase(ctx, empty, noRows, needed); err != nil {
 		return err
 	}
 	return etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
@@ -208,16 +209,16 @@ func readReplayState(database *os.File) (s replayState, ok bool) {
 		return s, false
 	}
 	meta, hasMark := pages.Bucket{}, false
-	errMeta := tree.Scan(metaBucket, func(name, value []byte, _ int64) bool {
+	errMeta := tree.Scan(dbrows.MetaBucket, func(name, value []byte, _ int64) bool {
 		meta[string(name)] = value
 		return true
 	})
-	errAlarms := tree.Scan(alarmBucket, func(alarm, _ []byte, _ int64) bool {
+	errAlarms := tree.Scan(dbrows.AlarmBucket, func(alarm, _ []byte, _ int64) bool {
 		hasMark = isEndMark(alarm)
 		return !hasMark
 	})
 	after, err := rawformat.OpenTree(database, largestPage)
 	isCompacting := dbrows.RevisionOf(meta[dbrows.FinishedCompaction]) < dbrows.RevisionOf(meta[dbrows.ScheduledCompaction])
-	s = replayState{tree.Commit, int(meta.Number(indexEntry)) - privateIndex, hasMark && !isCompacting}
+	s = replayState{tree.Commit, int(meta.Number(dbrows.IndexEntry)) - privateIndex, hasMark && !isCompacting}
 	return s, cmp.Or(err, errMeta, errAlarms) == nil && after.Commit == tree.Commit
 }

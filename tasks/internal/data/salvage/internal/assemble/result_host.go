@@ -67,7 +67,7 @@ func (r *result) close() {
 }
 
 func (r *result) rows(yield func(pages.Row) bool) {
-	c := r.tx.Bucket([]byte(keyBucket)).Cursor()
+	c := r.tx.Bucket([]byte(dbrows.KeyBucket)).Cursor()
 	for name, entry := c.First(); name != nil; name, entry = c.Next() {
 		row, _ := pages.ParseRow(name, entry, 0) // it was parsed before, or etcd has just written it
 		if !yield(row) {
@@ -88,7 +88,7 @@ func (r *result) readBucket(name string) pages.Bucket {
 
 // readAlarms returns the cluster's alarms, without the endMark.
 func (r *result) readAlarms() pages.Bucket {
-	alarms := r.readBucket(alarmBucket)
+	alarms := r.readBucket(dbrows.AlarmBucket)
 	maps.DeleteFunc(alarms, func(alarm string, _ []byte) bool { return isEndMark([]byte(alarm)) })
 	return alarms
 }
@@ -97,7 +97,7 @@ func (r *result) readAlarms() pages.Bucket {
 // transaction takes another branch, and all later revisions shift.
 func (r *result) compare(f *pages.File) {
 	r.differing, r.confirmed = doubts{}, r.base.revision
-	keys := r.tx.Bucket([]byte(keyBucket))
+	keys := r.tx.Bucket([]byte(dbrows.KeyBucket))
 	for survivor := range f.Rows(f.Nodes...) {
 		if survivor.Revision <= r.base.revision || survivor.Revision > r.revision {
 			continue

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/entries"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/pages"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/privateetcd"
 )
 
@@ -101,7 +102,7 @@ func (j *job) open(ctx context.Context) error {
 			return err
 		}
 	}
-	alarms, _ := j.findNewestRoot().Read(alarmBucket) // without a root, only the WAL shows alarms
+	alarms, _ := j.findNewestRoot().Read(dbrows.AlarmBucket) // without a root, only the WAL shows alarms
 	for _, s := range j.wal.Spans {
 		s.HasAlarm = s.HasAlarm || len(alarms) > 0
 		s.HasAuth = s.HasAuth || hasAuth(j.findNewestRoot())
@@ -179,7 +180,7 @@ func (j *job) findNewestRoot() *pages.Root {
 
 // findDataVersion returns the cluster's minor version, such as 3.5; "" if it is not known.
 func (j *job) findDataVersion() string {
-	cluster, _ := j.findNewestRoot().Read(clusterBucket) // it is empty then
+	cluster, _ := j.findNewestRoot().Read(dbrows.ClusterBucket) // it is empty then
 	return releases.Minor(string(cluster["clusterVersion"]))
 }
 

@@ -148,14 +148,14 @@ func editBucket(t *testing.T, path, name string, edit func(*bbolt.Bucket) error)
 func dropRow(revision int64) func(*testing.T, string) {
 	return func(t *testing.T, path string) {
 		name := dbrows.AppendRowName(nil, revision, 0)
-		editBucket(t, path, keyBucket, func(b *bbolt.Bucket) error { return b.Delete(name) })
+		editBucket(t, path, dbrows.KeyBucket, func(b *bbolt.Bucket) error { return b.Delete(name) })
 		writeFile(t, path, bytes.ReplaceAll(readFile(t, path), name, make([]byte, len(name))))
 	}
 }
 
 func replaceTop(t *testing.T, path string) {
 	var top uint64
-	editBucket(t, path, keyBucket, func(b *bbolt.Bucket) error {
+	editBucket(t, path, dbrows.KeyBucket, func(b *bbolt.Bucket) error {
 		top = uint64(b.Root())
 		return nil
 	})

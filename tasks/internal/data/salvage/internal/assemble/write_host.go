@@ -42,11 +42,11 @@ func writeDatabase(ctx context.Context, path string, rows iter.Seq[pages.Row], o
 			continue
 		}
 		pending = 0
-		if err := flush(keyBucket); err != nil {
+		if err := flush(dbrows.KeyBucket); err != nil {
 			return 0, err
 		}
 	}
-	if err := flush(keyBucket); err != nil {
+	if err := flush(dbrows.KeyBucket); err != nil {
 		return 0, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) {
