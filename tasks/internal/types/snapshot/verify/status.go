@@ -147,6 +147,10 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 	}
 }
 
+// databaseOnlyNote must also hold for a site's playbook that has no etcd_wal_replay.
+const databaseOnlyNote = "only the database of this data directory is used: it has no keys of the v2 API. Later writes in the WAL are left out " +
+	"if the WAL is damaged, or if etcd_wal_replay has not run, as with snapshot_from_data_dir"
+
 func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned, statusResults) {
 	if !p.Observed {
 		return engine.Planned{Summary: plans.ShowArg(p, "path", a.Path)}, statusResults{}
@@ -155,7 +159,7 @@ func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned,
 	plans.AddDetails(&planned, "warning", c.Warnings)
 	plans.AddDetails(&planned, "note", listWarnings(c.Contents))
 	if c.Database != "" {
-		plans.AddDetails(&planned, "note", []string{"only the database of this data directory is used: it has no keys of the v2 API, and if its etcd was killed, the writes of the last moment may be only in the WAL"})
+		plans.AddDetails(&planned, "note", []string{databaseOnlyNote})
 	}
 	return planned, reportStatus(a, c)
 }
