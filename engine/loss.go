@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -15,6 +16,18 @@ type Loss struct {
 	// Typed is the text with which the operator has to accept the loss. It is "" if it cannot be told whether there
 	// is such data; the plan then only warns.
 	Typed string `json:"typed"`
+	// Covers makes the answer the run's Consent. It is nil unless the loss is the writes of the cluster that is replaced.
+	Covers *world.Cover `json:"covers,omitempty"`
+}
+
+// Consent is the last answer of a run that has accepted the loss of a cluster's writes.
+type Consent struct {
+	world.Cover
+	IsOfThisProcess bool // then only the hosts in Counted can have other writes
+	// Until is when the consent has ended: at the answer if it IsCounted, and else with the process that got it.
+	Until time.Time
+	// CoversFilesBefore is a time before which a WAL must have been written last, if it has only covered writes for certain.
+	CoversFilesBefore time.Time
 }
 
 // MayLose reports whether the type's Spec has Loses.

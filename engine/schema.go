@@ -73,6 +73,8 @@ func argsOf(t reflect.Type) ([]Arg, error) {
 				a.OfCluster, a.Default = true, "cluster."+a.Name
 			case "nullable":
 				a.Nullable = true
+			case "varies":
+				a.Varies = true
 			case "nosecret":
 				a.NoSecret = true
 			case "secret":

@@ -26,6 +26,8 @@ import (
 // by their play tags), and pointers to any of them for what may be null. S goes
 // to the journal as JSON before the effect, and comes back to Settle.
 //
+// The flag varies marks an argument whose value may differ between a plan and its run, such as the end of a WAL.
+//
 // A few names have the same meaning in every type. The result problems is a list of sentences that say
 // what is wrong; a retry and a rehearsal show them. The result size of a read is in bytes, and stands in
 // for the size of the database when no member answers. The arguments shell and unless are scripts, which

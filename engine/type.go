@@ -196,6 +196,7 @@ type Arg struct {
 	Enum       []string // allowed values; nil means any
 	Whole      bool     // its numbers are whole, and fit 64 bits with a sign
 	Default    string   // in words, for the reference
+	Varies     bool     // it is a reading that changes by itself, so a run is not held to its value in the plan
 	NoSecret   bool     // a sensitive value here is an error
 	Secret     bool     // a value that is not sensitive is an error here
 	Deprecated string   // what to use instead; "" means it is not
@@ -301,6 +302,9 @@ type Look struct {
 	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
 	// begun its own change, that is the last one. It is nil outside a run.
 	Earlier func() ([]Step, error)
+	// Consent is, in a run and in Loses, which writes the operator has given up. It is nil if that has no limit so far: the
+	// question is still to come, or this process has got an answer that covers all its time.
+	Consent *Consent
 	// Sensitive holds, in Precheck and Apply, the names of the arguments that have a sensitive value.
 	Sensitive map[string]bool
 	// RollsBack says, in a run, that the task belongs to a rescue, an always block or a way back, or to a playbook that

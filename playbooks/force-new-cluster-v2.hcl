@@ -113,11 +113,16 @@ phase "survey" {
   task "etcd2_health" "before_health" {}
 
   # Refuses if the cluster has a quorum, or if the WAL of the survivor is damaged or shorter than that of another member.
+  # task.logs has the end of the WAL on each host.
   include "force-new-cluster-v2/checks" {}
 
   task "confirm" "sure" {
     message = "Drop ${join(", ", local.away)} and continue with the data of ${var.survivor.name}?${local.lost_hosts_warning}"
     typed   = "${cluster.name} goes on with ${var.survivor.name}"
+    covers = {
+      wals    = [for wal in task.logs : { cluster_id = wal.cluster_id, term = wal.term, index = wal.index }]
+      counted = []
+    }
   }
 }
 

@@ -106,7 +106,6 @@ func TestRepeatedVariablesAreEqual(t *testing.T) {
 	books := shippedByName(t)
 	for variable, files := range map[string][]string{
 		"lost":               {"fragments/recovery/options", "restore-v3"},
-		"grow":               {"fragments/recovery/options", "restore-v3"},
 		"as_learner":         {"fragments/join/options", "scale", "replace-member"},
 		"set_old_data_aside": {"fragments/join/old-data", "scale", "replace-member"},
 	} {

@@ -29,6 +29,8 @@ phase "evidence" {
   description = "Find out what is left of the cluster. Nothing is changed."
   on_all      = local.reachable
 
+  include "recovery/needs" {}
+
   task "etcd_remains" "before" {
     lost          = local.lost
     lost_members  = var.lost_members
@@ -45,7 +47,6 @@ phase "evidence" {
   }
 
   include "data-parent" {}
-  include "recovery/needs" {}
   task "etcd_settings" "settings" { moves_log = true }
   include "recovery/settings-fit" {}
   include "recovery/certificates" {}

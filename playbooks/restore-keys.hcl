@@ -26,12 +26,14 @@ variable "exact" {
 
 variable "from" {
   type        = string
+  source      = "keys"
   default     = null
   description = "A revision of the cluster, or deletion@REVISION from `etcdplay keys deleted`. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the path of a snapshot, a data directory or an export, or HOST:/PATH. A backup or a path may end with @REVISION. Default: the only deletion or backup that has missing keys; if there are several, you choose."
 }
 
 variable "at" {
   type        = string
+  source      = "moment"
   default     = null
   description = "A moment of a continuous backup, instead of from: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z or '10 minutes ago'."
 }

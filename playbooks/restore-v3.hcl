@@ -13,6 +13,8 @@
 #   --var salvage=HOST        what can be salvaged from the damaged data of a member
 #   none of these             the source that loses least; of a cluster with a quorum, a new snapshot
 #
+# A cluster that has a quorum is replaced only with --var even_if_healthy=true.
+#
 # Clients keep running. The restored data gets a higher revision and raft index than they have seen, and new lease IDs.
 # So a watch, a session or a token of the old cluster ends with an error.
 #
@@ -33,12 +35,14 @@ playbook "restore-v3" {
 
 variable "snapshot" {
   type        = string
+  source      = "snapshot"
   default     = null
   description = "A backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24T02:00:00Z or 2026-12-24. Or at:MOMENT. Or a snapshot or a data directory: its path on this machine, or HOST:/PATH. Default: the moment in at. Without at, the source that loses least, or a new snapshot if the cluster has a quorum."
 }
 
 variable "at" {
   type        = string
+  source      = "moment"
   default     = null
   description = "A moment of a continuous backup, instead of snapshot: latest for the last recorded revision, a revision, or a time such as 2026-12-24T14:05:00Z or '10 minutes ago'."
 }
@@ -82,8 +86,9 @@ variable "even_if_healthy" {
 }
 
 variable "grow" {
-  default     = false
-  description = "Restore only the first host, then add the others one at a time. Otherwise all are restored in parallel from the same snapshot, which is faster."
+  type        = bool
+  default     = null
+  description = "Restore only the first host, then add the others one at a time. With false, all are restored in parallel from the same snapshot. Default: true if no member serves, and the plan measures that the link of this machine would make the outage longer."
 }
 
 variable "go_back" {
@@ -96,41 +101,26 @@ variable "go_back" {
 # A refusal says when you need var.lost_members, var.even_if_other or var.even_if_alarm.
 include "recovery/rare-options" {}
 
-# local.is_serving is true while a member answers clients. local.tests says that the snapshot gets a test restore:
-# usually if the cluster serves, and the backup has had none.
-# local.bump is added to the revision. local.raises is true if that number is derived from the time, as local.index
-# always is. local.raising says so in the headline.
+# local.tests says that the snapshot gets a test restore, and local.unhashed that it lacks etcd's own checksum.
+# local.bump is added to its revision; local.raises says that
+# this number is derived from the time, as local.index always is. local.remarks tells the operator what else changes.
 include "restore-v3/method" {}
 
 headline {
-  text     = "replace the cluster by a new one from ${etcd::describe_source(local.from, task.fetch, task.salvage.revision)}; all later writes are lost${local.raising}${local.access_changes}${local.remarks}"
+  text     = "replace the cluster by a new one from ${etcd::describe_source(local.from, task.fetch, task.salvage.revision)}; all later writes are lost${local.remarks}"
   way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}${local.from.is_new ? ". The new snapshot stays beside it" : ""}${task.before.quorum ? ". Later, undo-restore returns to it" : ""}"
 }
 
 locals {
-  # The source that the variables name, and the one that is restored. Its kind is backup, file, moment, salvage or new.
-  choice = {
-    snapshot               = var.snapshot
-    at                     = var.at
-    salvage                = var.salvage
-    snapshot_on            = var.snapshot_on
-    snapshot_from_data_dir = var.snapshot_from_data_dir
-  }
-  named = etcd::restore_source(local.choice, cluster.on, run.rehearsal)
-  from = (
-    task.best.snapshot == null
-    ? local.named
-    : etcd::restore_source(merge(local.choice, { snapshot = task.best.snapshot }), cluster.on, false)
-  )
-
   # etcd is stopped on all hosts that are not lost.
   lost      = var.lost[*].name
   reachable = [for h in cluster.members : h if !contains(local.lost, h.name)]
 
   # Some hosts are restored from the snapshot, and the others join afterwards.
   hosts    = coalesce(var.hosts, local.reachable)
-  restored = var.grow ? slice(local.hosts, 0, 1) : local.hosts
-  joining  = var.grow ? slice(local.hosts, 1, length(local.hosts)) : slice(local.hosts, 0, 0)
+  grows    = coalesce(var.grow, task.link.slow, false)
+  restored = local.grows ? slice(local.hosts, 0, 1) : local.hosts
+  joining  = local.grows ? slice(local.hosts, 1, length(local.hosts)) : slice(local.hosts, 0, 0)
 
   initial_cluster = etcd::initial_cluster(local.restored)
   token           = etcd::new_token(cluster.token, run.id)
@@ -139,9 +129,8 @@ locals {
   old_data        = "${cluster.data_dir}.before-${run.id}"
   cluster_id      = task.restore[local.restored[0].name].cluster_id
 
-  access_changes = join("", [for text in task.access.changes : "; ${text}"])
-
-  # Only a cluster that serves is brought back.
+  # Clients may be connected even without a quorum. Only a cluster with a quorum is brought back.
+  is_serving  = task.before.quorum || length(concat(task.before.serving, task.before.other_ids)) > 0
   may_go_back = task.before.quorum && var.go_back
 
   # If one of these tasks fails, the members do not run as they were configured, even if they serve.
@@ -155,6 +144,10 @@ phase "evidence" {
   description = "Find out what is left of the cluster, and what the snapshot contains. Nothing is changed."
   on_all      = local.reachable
 
+  # On new hosts, this refuses once for all that is missing there and on this machine.
+  # With var.prepare_hosts, a host may lack etcd and certificates.
+  include "recovery/needs" {}
+
   task "etcd_remains" "before" {
     lost          = local.lost
     lost_members  = var.lost_members
@@ -163,21 +156,28 @@ phase "evidence" {
   }
 
   # Refuses if a host does not answer or cannot run etcd, or if the cluster has a quorum and even_if_healthy is not set.
-  # With var.prepare_hosts, a host may lack etcd.
-  # task.settings and task.data are etcd's settings and old data on each host, and local.left sums up that data.
-  # local.configured names the hosts that have the settings of a member. local.own_data omits other clusters.
+  # task.settings and task.data are etcd's settings and old data on each host.
+  # local.own_data omits the data of other clusters.
+  # local.configured names the hosts that have the settings of a member.
   include "restore-v3/checks" {}
 
-  # task.best chooses the source if none is named. task.fetch gets a backup or a moment, task.salvage salvages, and
-  # task.replay applies the WAL of a data directory, each into the state directory of this machine.
-  # local.offered describes a snapshot that exists already.
-  # local.saver has the host for a new snapshot. local.found is the snapshot's path, checksum and revision, on the host
-  # local.sender. local.unhashed says that etcd's own checksum is missing. local.next_server is the etcd version to run.
+  # Gets the snapshot, and reads it. local.named is the source that the variables name, and local.from the one that is used.
+  # task.fetch gets a backup, and task.salvage salvages.
+  # local.offered describes a snapshot that exists already; local.is_sent_from_here says that this machine has it.
+  # local.saver has the host for a new one. local.found is the snapshot in either case, on the host local.sender.
+  # local.next_server is the etcd version that will run.
   include "restore-v3/source" {}
 
-  # local.data_loss is the writes that the snapshot lacks, with the warning and the answer for the confirmation.
-  # local.remarks names other sources that have more.
+  # task.loss counts the writes that the snapshot lacks, as `etcdplay check` does, and words the question.
   include "restore-v3/loss" {}
+
+  # On a slow link, the outage is shorter if one host gets the snapshot, and the others copy from that host.
+  # No member can join a cluster that has an alarm.
+  task "upload_link" "link" {
+    when  = var.grow == null && !local.is_serving && local.is_sent_from_here && length(coalesce(local.offered.alarms, [])) == 0
+    path  = local.offered.path
+    hosts = local.hosts[*].name
+  }
 
   # The restored cluster admits the inventory's credentials, and is as closed as the inventory and the old cluster are.
   task "etcd_restore_access" "access" {
@@ -243,7 +243,7 @@ phase "prepare" {
     raft_index            = local.index
     users_from            = task.access.users_from
     set_login             = task.access.set_login
-    last_revision         = local.raises && !task.before.quorum ? local.left.highest : null # or it changes after the plan
+    last_revision         = local.raises && !task.before.quorum ? task.loss.highest : null # that of a serving cluster still grows
     server_version        = local.next_server
     skip_hash_check       = local.unhashed
     timeout               = "2h"
@@ -269,8 +269,9 @@ phase "agree" {
 
   # If no member serves, all questions are asked before the copy, so that nobody has to wait for it.
   task "confirm" "sure" {
-    message    = "${local.data_loss.warning} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
-    typed      = local.data_loss.answer
+    message    = "${task.loss.question} ${join(" ", local.warnings)} The old data is kept as ${local.kept}."
+    typed      = task.loss.answer
+    covers     = task.loss.covers
     ask_before = local.is_serving ? null : "send"
   }
 }
@@ -288,16 +289,26 @@ phase "replace" {
   }
 
   # 5. systemctl stop. The outage begins here. The mask keeps the old members from starting again after a reboot.
+  # If the cluster had no quorum and has got one back, this refuses to stop it.
   task "systemd_unit" "halt" {
     state               = "masked"
     allow_downtime      = true
     only_without_quorum = !task.before.quorum && length(task.before.other_ids) == 0
   }
 
-  # Refuses if a member still runs, or if more writes would be lost than you have confirmed.
-  include "restore-v3/stopped" {}
+  task "etcd_remains" "still" { lost = local.lost }
+
+  task "assert" "nothing_runs" {
+    locked        = true
+    condition     = length(concat(task.still.running, task.still.answering, task.still.unreachable)) == 0
+    error_message = "Some members of the old cluster are not stopped (Q12): ${join(", ", concat(task.still.running, task.still.answering, task.still.unreachable))}. No data was changed, and members that were running are started again."
+  }
+
+  # If you have typed a text such as "lose 12 revisions", this fails if the old cluster has accepted more writes by now.
+  task "etcd_loss_check" "no_more_is_lost" { lost = local.lost }
 
   # 5. to 7. The old data is set aside, and the restored data takes its place.
+  # A resumed run asks again if clients have written during its interruption.
   task "etcd_data_swap" "swap" {
     on_all          = local.restored
     restored        = local.inside[target.name] ? local.new_data_inside : local.new_data
@@ -344,7 +355,8 @@ phase "replace" {
       wait  = false
     }
 
-    # This also covers the later phases.
+    # This also covers the later phases. It keeps a restored cluster that serves, unless one of local.start_tasks has
+    # failed. It never goes back once clients have written to the restored cluster.
     task "playbook" "go_back" {
       when     = local.may_go_back
       source   = "undo-restore.hcl"
@@ -420,7 +432,7 @@ phase "start" {
 # 10. As in scale.
 phase "grow" {
   description = "Add the other hosts, one at a time."
-  when        = var.grow
+  when        = local.grows
 
   task "systemd_unit" "release_joining" {
     on_each = local.joining
@@ -460,8 +472,8 @@ phase "prove" {
     timeout      = var.form_timeout
   }
 
-  # Fails if a member of the old cluster answers on a lost host.
-  include "restore-v3/none-came-back" {}
+  # Fails if a member of the old cluster answers on a lost host. Then counts the lost revisions in the old data.
+  include "restore-v3/afterwards" {}
 }
 
 # Reports the loss, the new cluster ID and token, where the old data is, and what to do next.

@@ -110,6 +110,10 @@ phase "check" {
     when    = local.goes_back && local.loses_writes
     message = "The old cluster has nothing that was written since the restore. Those writes remain only in the data that is set aside."
     typed   = "lose the writes since the restore"
+    covers = {
+      wals    = [{ cluster_id = task.found.cluster_id, term = task.found.term, index = task.found.index }]
+      counted = []
+    }
   }
 }
 

@@ -23,11 +23,13 @@ func TestReleasedPlaybookNames(t *testing.T) {
 	t.Parallel()
 	old := released.Files(t, "playbooks")
 	for _, file := range listPlaybooks(t, old) {
-		then, now := loadShipped(t, old, file), loadShipped(t, playbooks.FS, file)
+		then, now := loadReleased(t, old, file), loadShipped(t, playbooks.FS, file)
 		names := now.ListPromisedNames()
 		for _, line := range then.ListPromisedNames() {
 			isLocal := strings.HasPrefix(line, "local ") // only the manual promises one: see TestReleasedManual
-			if !isLocal && !slices.Contains(names, line) {
+			isTask := strings.HasPrefix(line, "task ") || strings.HasPrefix(line, "open ")
+			hasUpgradeStep := isTask && slices.Contains(removedTasks(t, file), strings.Fields(line)[1])
+			if !isLocal && !hasUpgradeStep && !slices.Contains(names, line) {
 				t.Errorf("%s has lost %q", file, line)
 			}
 		}
@@ -39,6 +41,16 @@ func TestReleasedPlaybookNames(t *testing.T) {
 			}
 		}
 	}
+}
+
+// removedTasks returns the tasks of a playbook for whose removal the changelog has a step.
+func removedTasks(t *testing.T, file string) []string {
+	row := regexp.MustCompile("(?m)^\\| extend `" + strings.TrimSuffix(file, ".hcl") + "`, and name one of the removed tasks ([^|]+)\\|")
+	found := row.FindStringSubmatch(readPage(t, "CHANGELOG.md"))
+	if found == nil {
+		return nil
+	}
+	return strings.Split(found[1], "`")
 }
 
 // TestPromisedLocals holds that the locals marked for extensions are those that the manual names.

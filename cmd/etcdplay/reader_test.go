@@ -28,7 +28,7 @@ var ownFiles = []string{
 	"engine/conn/localhost.go", "engine/conn/local/attributes.go", "tasks/internal/host/startfile/localhost.go",
 	"cmd/internal/rehearsal/capacity.go", "cmd/etcdplay/internal/site/edit_file.go",
 	// Data of any size, which is streamed or copied as it is: snapshots, programs, uploads, bug reports.
-	"tasks/internal/types/snapshot/", "tasks/internal/data/snapfile/", "tasks/internal/host/yield/", "tasks/internal/types/salvage/", "tasks/internal/data/salvage/", "tasks/internal/data/keysource/", "tasks/internal/format/rebuild/", "tasks/internal/data/backup/pack.go", "tasks/internal/types/backup/store_apply.go", "tasks/internal/format/store/directory.go",
+	"tasks/internal/types/snapshot/", "tasks/internal/data/snapfile/", "tasks/internal/host/yield/", "tasks/internal/types/salvage/", "tasks/internal/data/salvage/", "tasks/internal/data/keysource/", "tasks/internal/format/rebuild/", "tasks/internal/data/backup/pack.go", "tasks/internal/types/file/link.go", "tasks/internal/types/backup/store_apply.go", "tasks/internal/format/store/directory.go",
 	"tasks/internal/format/dbrows/", "tasks/internal/format/renewal/", "tasks/internal/data/memberdata/", "tasks/internal/format/dbcheck/", "tasks/internal/format/snaprecord/", "tasks/internal/data/backup/fetch_parts.go",
 	"tasks/internal/format/fetch/archive.go", "tasks/internal/types/file/download.go", "tasks/internal/types/file/upload.go", "tasks/internal/types/program/install.go", "tasks/internal/types/program/source.go",
 	"cmd/etcdplay/internal/command/schedulecmd/schedule_trial.go", "tasks/internal/cluster/heavy/digest.go",

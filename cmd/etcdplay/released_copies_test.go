@@ -18,15 +18,32 @@ import (
 // has to name each of them.
 var unfitCopies = []string{"bootstrap.hcl", "enable-tls.hcl", "restore-v3.hcl"}
 
+// countingPlaybooks are those of the latest release that count a loss with functions that are gone, and the playbook that
+// calls them. Their interrupted runs can only be closed, as the changelog says.
+var countingPlaybooks = []string{"restore-v3.hcl", "recover-quorum-v3.hcl", "change-address.hcl"}
+
+// loadReleased returns a playbook of the latest release. One of countingPlaybooks has errors, but all its names.
+func loadReleased(t *testing.T, old fs.FS, file string) *hcl.Playbook {
+	t.Helper()
+	if !slices.Contains(countingPlaybooks, file) {
+		return loadShipped(t, old, file)
+	}
+	p, _ := hcl.Load(file, hcl.Options{Types: generatedTypes, ReadFile: func(name string) ([]byte, error) { return fs.ReadFile(old, name) }})
+	if len(p.Tasks) == 0 || len(p.ListPromisedNames()) == 0 {
+		t.Fatalf("%s shows no tasks or no names", file)
+	}
+	return p
+}
+
 // TestCopiesOfRelease loads each playbook of the latest release as the only file of a site. A copy either keeps all its
 // steps, or is refused with advice. See "Fragments and copies" in docs/developers/architecture.md.
 func TestCopiesOfRelease(t *testing.T) {
 	t.Parallel()
 	old := released.Files(t, "playbooks")
 	for _, file := range listPlaybooks(t, old) {
-		then := loadShipped(t, old, file)
-		if _, errs := loadCopy(file, then.File.Source, old); len(errs) > 0 {
-			t.Errorf("an interrupted run of a copy of %s does not load with the fragments that it has stored: %v", file, errs)
+		then := loadReleased(t, old, file)
+		if _, errs := loadCopy(file, then.File.Source, old); (len(errs) > 0) != slices.Contains(countingPlaybooks, file) {
+			t.Errorf("an interrupted run of a copy of %s, with the fragments that it has stored: got the errors %v", file, errs)
 		}
 		now, errs := loadCopy(file, then.File.Source, playbooks.FS)
 		remedy := "show --resolved " + strings.TrimSuffix(file, ".hcl") + "`"
@@ -46,6 +63,9 @@ func TestResolvedCopiesOfRelease(t *testing.T) {
 	t.Parallel()
 	old := released.Files(t, "playbooks")
 	for _, file := range listPlaybooks(t, old) {
+		if slices.Contains(countingPlaybooks, file) { // it has errors, and so cannot be resolved
+			continue
+		}
 		then := loadShipped(t, old, file)
 		text, _, _ := then.Resolve() // a text with mistakes does not load
 		if now, errs := loadCopy(file, text, playbooks.FS); len(errs) > 0 {

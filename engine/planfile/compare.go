@@ -283,7 +283,7 @@ func (d Diff) gets() string {
 // compareArguments notes in which arguments a step differs, unless a run would accept other arguments too.
 func (ds *differences) compareArguments(then, now *Step) {
 	if !now.mayDiffer {
-		ds.compareAttributes(now.Address+": argument ", then.Args, now.Args)
+		ds.compareAttributes(now.Address+": argument ", then.Args, now.Args, now.varying...)
 	}
 }
 

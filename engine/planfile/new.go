@@ -157,7 +157,9 @@ func (w writer) step(e runs.Entry) (Step, error) {
 		c.Text = w.scrub.String(c.Text)
 		s.Rules = append(s.Rules, c)
 	}
-	s.mayDiffer = e.Definition != nil && evaluate.MayDifferFromPlan(e.Definition, e.Args)
+	if e.Definition != nil {
+		s.mayDiffer, s.varying = evaluate.MayDifferFromPlan(e.Definition, e.Args), evaluate.ListVarying(e.Definition)
+	}
 	if e.Definition != nil && e.Definition.Purpose == engine.Informs {
 		return s, nil // of a message, only the first line is saved, as a detail
 	}

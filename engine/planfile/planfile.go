@@ -153,7 +153,8 @@ type Step struct {
 	// IfStopped says what state the cluster is in if the run ends at this step, and how to go on.
 	IfStopped string `json:"if_stopped,omitempty"`
 
-	mayDiffer bool // see evaluate.MayDifferFromPlan; false in a plan that was read from a file
+	varying   []string // see evaluate.ListVarying; none in a plan that was read from a file
+	mayDiffer bool     // see evaluate.MayDifferFromPlan; false in a plan that was read from a file
 }
 
 // Action is what a step does to a member or to the cluster's data: "remove member", "b".

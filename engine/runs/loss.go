@@ -9,9 +9,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 )
 
-// LaterWritesPrefix begins the confirmation for writes that a cluster has accepted while a run was interrupted.
-const LaterWritesPrefix = history.LaterWritesPrefix
-
 // confirmLoss has the operator accept a loss, unless that was done in this run already. Parallel rounds ask only once,
 // also if the operator declines.
 func (r *runner) confirmLoss(ctx context.Context, loss engine.Loss) error {
@@ -42,7 +39,7 @@ type declinedLoss struct {
 
 func (r *runner) askAboutLoss(ctx context.Context, loss engine.Loss) error {
 	q := Question{Address: "the loss of " + loss.What, Text: r.scrub.String("The cluster loses " + loss.What + ". " + loss.Detail), Typed: loss.Typed}
-	answer, err := r.askOperator(ctx, history.LossKey(loss), q)
+	answer, err := r.askAndCover(ctx, history.LossKey(loss), q, loss.Covers)
 	if err != nil {
 		return err
 	}
@@ -59,6 +56,7 @@ func (x *taskRun) checkLoss(ctx context.Context, look engine.Look) error {
 	}
 	x.mu.Lock()
 	model := x.world.Clone()
+	look.Consent = x.state.FindConsent(true) // a parallel round may just have got one
 	x.mu.Unlock()
 	defer observe.BeginOnHosts(&look, observe.LossOf(x.t.Type), observe.ForRun)()
 	loss := x.t.Type.Loses(ctx, look, x.plain, model)

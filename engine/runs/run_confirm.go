@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
@@ -63,7 +64,11 @@ func (x *taskRun) obtainConfirmation(ctx context.Context) (by string, err error)
 	if saidYes && textMatches {
 		return a.By, nil
 	}
-	a, err = x.askOperator(ctx, x.address, q)
+	covers, err := evaluate.FindCover(x.plain)
+	if err != nil {
+		return "", err
+	}
+	a, err = x.askAndCover(ctx, x.address, q, covers)
 	switch {
 	case err != nil:
 		return "", x.adviseOnTyped(err, typed)
@@ -88,6 +93,11 @@ func (x *taskRun) adviseOnTyped(err error, typed string) error {
 
 // askOperator asks the operator a question and records the answer under key.
 func (r *runner) askOperator(ctx context.Context, key string, q Question) (history.AnswerLine, error) {
+	return r.askAndCover(ctx, key, q, nil)
+}
+
+// askAndCover is askOperator for a question that may give up writes.
+func (r *runner) askAndCover(ctx context.Context, key string, q Question, covers *world.Cover) (history.AnswerLine, error) {
 	if r.env.Ask == nil {
 		return history.AnswerLine{}, fmt.Errorf("this question needs an answer, and there is no terminal: %s", q.Text)
 	}
@@ -100,7 +110,7 @@ func (r *runner) askOperator(ctx context.Context, key string, q Question) (histo
 	}
 	a := history.AnswerLine{
 		T: "answer", Task: key, Question: q.Text, Answer: r.scrub.String(answer),
-		Yes: yes, By: r.by, At: r.env.now(),
+		Yes: yes, By: r.by, At: r.env.now(), Covers: covers,
 	}
 	return a, r.record(a)
 }

@@ -310,7 +310,7 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 		return nil
 	}
 	planned, now, what := e.Args, x.args, "argument"
-	names := evaluate.DifferingAttributes(planned, now)
+	names := lists.Without(evaluate.DifferingAttributes(planned, now), evaluate.ListVarying(x.t.Type)...)
 	if x.t.Type.Role == engine.Assert {
 		// Its message may change; whether it holds must not.
 		names = slices.DeleteFunc(names, func(name string) bool { return name != "condition" })
@@ -381,6 +381,7 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 		l.Host = observe.ReadOnly{Reader: h}
 	}
 	l.Failed, l.Earlier = x.others, x.listEarlier
+	l.Consent = readState(x.runner, func(s *history.State) *engine.Consent { return s.FindConsent(true) })
 	l.RollsBack, l.Extend = x.rollsBack(), x.extend
 	l.Silence = x.taskPolicy()
 	l.Warn = func(summary, detail string) {

@@ -33,3 +33,15 @@ func Split(text string) (form Form, host, rest string) {
 	}
 	return Word, "", text
 }
+
+// Kind is what a variable of a playbook declares that it names.
+type Kind string
+
+const (
+	OfSnapshot Kind = "snapshot" // a whole snapshot: a backup, a moment or a file
+	OfMoment   Kind = "moment"   // a moment of a continuous backup
+	OfKeys     Kind = "keys"     // any source of keys
+)
+
+// ListKinds returns all kinds.
+func ListKinds() []Kind { return []Kind{OfSnapshot, OfMoment, OfKeys} }

@@ -16,6 +16,7 @@ func TestFindReach(t *testing.T) {
 		"writes that are only in its log": {[]Remains{whole(40, 50, 2, 57)}, 42},
 		"a log that was not counted":      {[]Remains{whole(40, 50, -1, 57)}, 47},
 		"an older database, a longer log": {[]Remains{whole(40, 50, 0, 50), whole(30, 35, 25, 60)}, 50},
+		"an older database, few writes":   {[]Remains{whole(40, 50, 0, 50), whole(39, 45, 2, 90)}, 42},
 		"an older database, and log":      {[]Remains{whole(30, 35, 3, 38), whole(40, 50, 0, 50)}, 40},
 		"a log beside a damaged database": {[]Remains{whole(40, 50, 0, 50), {Revision: 99, Pending: 0, LastWrite: 53}}, 43},
 		"entries without a write":         {[]Remains{whole(40, 50, -1, 60), whole(40, 58, -1, 60)}, 42},

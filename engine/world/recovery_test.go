@@ -1,7 +1,6 @@
 package world
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 )
@@ -152,14 +151,6 @@ func TestSameRestore(t *testing.T) {
 	}
 	if SameRestore(nil, nil).OK() || SameRestore([]Restoring{{Host: "a"}}, nil).OK() {
 		t.Error("nothing, or no token, is restored alike")
-	}
-}
-
-func TestLost(t *testing.T) {
-	for _, c := range [][3]int64{{0, 5, -1}, {10, 10, 0}, {10, 12, 0}, {10, 3, 7}} {
-		if got := LostRevisions(c[0], c[1]); got != c[2] {
-			t.Error(fmt.Sprint(c, got))
-		}
 	}
 }
 

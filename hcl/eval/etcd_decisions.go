@@ -32,39 +32,11 @@ func decisionFunctions() []Function {
 			Yields:  `"prod-20261231T120000Z-3c4d"`, Impl: typedFunction(renewToken, "token", "run"),
 		},
 		{
-			Name: "etcd::reach", Group: "etcd::", Signature: "etcd::reach(data list or map of objects, running object) object",
-			Doc: "Estimates the highest revision that a cluster can have reached. " +
-				"data is the results of etcd_data_dir on its hosts, and running is the results of etcd_remains. " +
-				"In the result, revision and applied come from the most up-to-date database, beyond says for each WAL how many later writes it can contain, and highest is the highest possible revision, or 0 if no database shows a revision.",
-			Example: `etcd::reach([{ whole = true, revision = 40, applied = 50, ahead = 2, last_write = 52 }], { revision = 0, applied = 0 }).highest`,
-			Yields:  `42`, Impl: typedFunction(findReach, "data", "running"),
-		},
-		{
 			Name: "etcd::longer_logs", Group: "etcd::", Signature: "etcd::longer_logs(logs map of objects, than object) list(string)",
 			Doc: "The hosts whose WAL is newer than a given WAL, by raft term and index (safety rule Q13). " +
 				"logs is the results of etcd2_data or etcd_data_dir by host. than is the results for the host to compare with.",
 			Example: `etcd::longer_logs({ a = { exists = true, term = 3, index = 9 }, b = { exists = true, term = 2, index = 30 } }, { term = 2, index = 30 })`,
 			Yields:  `["a"]`, Impl: typedFunction(findLongerLogs, "logs", "than"),
-		},
-		{
-			Name: "etcd::loss", Group: "etcd::", Signature: "etcd::loss(data map of objects, remains object, members list(string), snapshot object) object",
-			Doc: "Computes what is lost by restoring a snapshot. " +
-				"data is the results of etcd_data_dir by host, remains is the results of etcd_remains, and members is the names of all hosts that run members. " +
-				"snapshot has revision, member_ids and checksum, as etcd_snapshot_status returns them, and taken; " +
-				"snapshot or its attributes may be null. " +
-				"In the result, revisions is the number of lost revisions: from saved, the last revision that the snapshot covers, to highest. " +
-				"counted is true if that number is known. " +
-				"doubt is a warning that says why more may be lost: the snapshot has a different history (other_history), or the hosts in no_log have no readable WAL. message and answer are for a task of type confirm. " +
-				"cluster_id is the cluster ID that all data shares, or empty.",
-			Example: `etcd::loss({}, { quorum = false, other = [], revision = 42, applied = 50 }, ["a"], { revision = 40, member_ids = [], checksum = null, taken = null }).answer`,
-			Yields:  `"lose 2 revisions or more"`, Impl: typedFunction(countLoss, "data", "remains", "members", "snapshot"),
-		},
-		{
-			Name: "etcd::final_loss", Group: "etcd::", Signature: "etcd::final_loss(data list or map of objects, loss object) object",
-			Doc: "Recomputes a result of etcd::loss from the results of etcd_data_dir once all members are stopped. " +
-				"revisions is the loss now, and grew is true if the old cluster has accepted writes that were neither counted nor confirmed by a resume.",
-			Example: `etcd::final_loss([{ revision = 45, ahead = 0 }], { highest = 42, saved = 40 })`,
-			Yields:  `{ grew = true, revisions = 5 }`, Impl: typedFunction(recountLoss, "data", "loss"),
 		},
 		{
 			Name: "etcd::raise_revision", Group: "etcd::", Signature: "etcd::raise_revision(snapshot number, highest number, time string) object",

@@ -33,7 +33,7 @@ type sourceChoice struct {
 	FromDataDir late[bool]       `cty:"snapshot_from_data_dir"`
 }
 
-// restoreSource is where a restore gets its data. Variables that contradict each other are refused by the playbook.
+// restoreSource is where a restore gets its data.
 type restoreSource struct {
 	unknowns
 	Kind         string  `cty:"kind"`
@@ -45,8 +45,7 @@ type restoreSource struct {
 	Host         *string `cty:"host"`
 	Path         *string `cty:"path"`
 	IsMemberData bool    `cty:"is_member_data"`
-	NamesHost    bool    `cty:"names_host"`
-	NamedHost    string  `cty:"named_host"`
+	Problem      string  `cty:"problem"`
 	SalvagedHost string  `cty:"salvaged_host"`
 }
 
@@ -59,14 +58,13 @@ func chooseSource(c sourceChoice, hosts map[string]hostSetup, isRehearsal bool) 
 	s := restoreSource{
 		Text:         text,
 		IsNew:        !c.Snapshot.isGiven && !c.At.isGiven && !c.Salvage.isGiven,
-		NamesHost:    form == sourcename.HostPath,
 		SalvagedHost: c.Salvage.value.Name,
 	}
 	if c.Snapshot.isGiven {
 		s.Path = &text
 	}
-	if _, isListed := hosts[host]; isListed {
-		s.NamedHost = host
+	_, isListed := hosts[host]
+	if isListed {
 		s.Host = &host
 		s.Path = &rest
 	}
@@ -96,8 +94,25 @@ func chooseSource(c sourceChoice, hosts map[string]hostSetup, isRehearsal bool) 
 	s.IsFetched = isRecorded || namesBackup
 	s.Kind = s.findKind(isRecorded)
 	s.IsMemberData = s.isInDataDir(hosts)
+	s.Problem = c.findContradiction(s, form, isListed)
 	s.markUnknown(c, form, isRehearsal)
 	return s
+}
+
+// findContradiction returns sentences for the operator; "" if the variables name one source.
+func (c sourceChoice) findContradiction(s restoreSource, form sourcename.Form, isHostListed bool) string {
+	describesFile := s.Host != nil || c.FromDataDir.value
+	switch {
+	case s.Moment != nil && (describesFile || (c.Snapshot.isGiven && c.At.isGiven)):
+		return "at builds its own snapshot from the continuous backup. Leave out snapshot, snapshot_on and snapshot_from_data_dir, or leave out at."
+	case form == sourcename.HostPath && c.On.isGiven:
+		return "snapshot names its host already. Leave out snapshot_on."
+	case form == sourcename.HostPath && !isHostListed:
+		return "The inventory has no host for " + c.Snapshot.value + ". Write snapshot=HOST:/PATH with the name of a host block."
+	case c.Salvage.isGiven && (describesFile || c.Snapshot.isGiven || c.At.isGiven):
+		return "salvage makes its own snapshot. Leave out snapshot, at, snapshot_on and snapshot_from_data_dir, or leave out salvage."
+	}
+	return ""
 }
 
 func (s restoreSource) findKind(isRecorded bool) string {
@@ -143,7 +158,7 @@ func (s *restoreSource) markUnknown(c sourceChoice, form sourcename.Form, isRehe
 	s.unknownIf(lacksChoice && s.IsNew, "is_new")
 	s.unknownIf(lacksFetch, "is_fetched")
 	s.unknownIf(lacksPath || lacksHost, "is_member_data")
-	s.unknownIf(lacksForm, "names_host", "named_host")
+	s.unknownIf(lacksChoice || c.On.isUnknown || c.FromDataDir.isUnknown, "problem")
 	s.unknownIf(c.Salvage.isUnknown, "salvaged_host")
 	s.unknownOrNullIf(lacksMoment || c.Snapshot.isUnknown, "backup")
 	s.unknownOrNullIf(lacksMoment, "moment")

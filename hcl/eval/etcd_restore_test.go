@@ -2,8 +2,6 @@ package eval
 
 import (
 	"maps"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
@@ -42,7 +40,7 @@ func TestRestoreSource(t *testing.T) {
 		"a local file":     {attributeValues{"snapshot": text("/a:/b")}, attributeValues{"kind": text("file"), "host": none}},
 		"a host's file":    {attributeValues{"snapshot": text("a:/b")}, attributeValues{"host": text("a"), "path": text("/b"), "is_member_data": cty.False}},
 		"a member's data":  {attributeValues{"snapshot": text("a:/data/member")}, attributeValues{"is_member_data": cty.True}},
-		"an unlisted host": {attributeValues{"snapshot": text("z:/b")}, attributeValues{"names_host": cty.True, "named_host": text("")}},
+		"an unlisted host": {attributeValues{"snapshot": text("z:/b")}, attributeValues{"problem": text("The inventory has no host for z:/b. Write snapshot=HOST:/PATH with the name of a host block.")}},
 		"a salvage":        {attributeValues{"salvage": hostCalled("a")}, attributeValues{"kind": text("salvage"), "salvaged_host": text("a")}},
 		"a later survivor": {
 			attributeValues{"snapshot": later, "snapshot_on": cty.DynamicVal, "snapshot_from_data_dir": cty.True},
@@ -130,73 +128,6 @@ func TestDescribeSource(t *testing.T) {
 	} {
 		if got := describeSource(describedSource{kind, "a:/b", "a"}, fetchedBackup{"first", 7, "today"}, 9); got != want {
 			t.Errorf("%s: got %q, want %q", kind, got, want)
-		}
-	}
-}
-
-func TestAssessLoss(t *testing.T) {
-	intact := oldData{position: position{12, 50}, Whole: true, LogReadable: true}
-	damaged := oldData{LastWrite: 50}
-	written := oldData{LastWrite: 53}
-	for name, c := range map[string]struct {
-		data                     oldData
-		salvaged                 string
-		sources                  otherSources
-		answer, warns, uncounted string
-		isCounted                bool
-	}{
-		"intact":               {intact, "", otherSources{}, "lose 2 revisions", "2 revisions will be lost.", "", true},
-		"diverged":             {intact, "", otherSources{Diverged: true}, "lose 2 revisions", "has diverged", "", false},
-		"across a data loss":   {intact, "", otherSources{CrossesLoss: true}, "lose 2 revisions", "is 12", "writes since the cluster's data loss", false},
-		"another source":       {intact, "", otherSources{Uncounted: []string{"more"}}, "lose 2 revisions", "is 12", "more", true},
-		"no WAL":               {damaged, "", otherSources{}, "lose what nobody can count", "cannot be", "writes that only a had, where no WAL can be read", false},
-		"all is salvaged":      {damaged, "a", otherSources{}, "use the salvaged data", "of a is complete. Unproven: leases.", "", true},
-		"writes since salvage": {written, "a", otherSources{}, "lose 3 revisions", "is 13", "", true},
-	} {
-		old := replacedCluster{
-			Data: map[string]oldData{"a": c.data}, Members: []string{"a"}, SalvagedHost: c.salvaged,
-			Salvage: salvageReport{Highest: 10, Index: 50, Verdict: "complete", Unproven: []string{"leases"}},
-		}
-		got := assessLoss(old, late[snapshot]{value: snapshot{Revision: 10}}, late[otherSources]{value: c.sources})
-		if got.Answer != c.answer || !strings.Contains(got.Warning, c.warns) {
-			t.Errorf("%s: got %q and %q, want %q and %q", name, got.Answer, got.Warning, c.answer, c.warns)
-		}
-		if got.IsCounted != c.isCounted || strings.Join(got.Uncounted, "; ") != c.uncounted {
-			t.Errorf("%s: got %t and %q, want %t and %q", name, got.IsCounted, got.Uncounted, c.isCounted, c.uncounted)
-		}
-	}
-}
-
-func TestAnswerBeforeSnapshotIsSaved(t *testing.T) {
-	for _, hasQuorum := range []bool{false, true} {
-		old := replacedCluster{Remains: oldCluster{position: position{12, 50}, Quorum: hasQuorum}}
-		got := assessLoss(old, late[snapshot]{isUnknown: true}, late[otherSources]{})
-		if isKnown := !slices.Contains(got.notNull, "answer"); isKnown != hasQuorum {
-			t.Errorf("quorum %t: got a known answer: %t, want one only with a quorum", hasQuorum, isKnown)
-		}
-	}
-}
-
-func TestCountAfterStop(t *testing.T) {
-	before := confirmedLoss{
-		Count:      countedLoss{Highest: 12, Saved: 10},
-		OtherHosts: []string{"other"},
-		Salvage:    salvagedMember{Host: "salvaged", Data: salvagedData{Revision: 12, Applied: 50}},
-	}
-	for r, want := range map[lastReading]finalLoss{
-		{stoppedData{Revision: 12}, "a", 50}:                   {2, false},
-		{stoppedData{Revision: 14}, "a", 52}:                   {4, true},
-		{stoppedData{Revision: 99}, "other", 99}:               {2, false},
-		{stoppedData{Revision: 99, Ahead: 50}, "salvaged", 40}: {2, false},
-		{stoppedData{}, "salvaged", 53}:                        {5, true},
-	} {
-		got := countAfterStop(before, map[string]lastReading{r.Host: r}, nil)
-		if got.Revisions != want.Revisions || got.Grew != want.Grew {
-			t.Errorf("%+v at the stop: got %+v, want %+v", r, got, want)
-		}
-		got = countAfterStop(before, nil, [][]lastReading{nil, {r}})
-		if got.Revisions != want.Revisions || got.Grew {
-			t.Errorf("%+v at the swap: got %+v, want %d confirmed revisions", r, got, want.Revisions)
 		}
 	}
 }

@@ -73,6 +73,7 @@ func playbookBlocks() []Block {
 			{Name: "sensitive", Type: "bool", Default: "false", Doc: "If true, the value is never shown or stored."},
 			{Name: "nullable", Type: "bool", Default: "true if the default is null", Doc: "Whether the value may be null."},
 			{Name: "needs_elements", Type: "bool", Default: "false", Doc: "If true, a person cannot give an empty list or map, which usually comes from an unset shell variable. A calling playbook can."},
+			text("source", "Says that the value names a source of data: snapshot for a backup, a moment or a file, moment for a moment alone, or keys for any source of keys. A relative path or an age is then fixed when the command starts, and a rehearsal fetches that backup. A snapshot stays as it is if the variable snapshot_on names its host."),
 			text("deprecated", "Marks the variable as deprecated; says what to use instead."),
 		}, Blocks: []string{"validation"}, Example: "variable \"failed\" {\n  type        = host\n  description = \"The host whose member failed.\"\n}"},
 		{Name: "validation", Doc: "In a variable block: a condition that the value must meet. It is checked before the run starts.", Arguments: conditionArguments(), Example: "validation {\n  condition     = length(var.ticket) > 0\n  error_message = \"A change needs a ticket.\"\n}"},

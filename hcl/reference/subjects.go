@@ -20,7 +20,7 @@ var subjects = []struct{ title, names string }{
 	{"Space", "etcd_space etcd_compact etcd_defragment etcd_disarm"},
 	{"Snapshots", "etcd_snapshot_save etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_member etcd_wal_replay"},
 	{"Steps of backups", "etcd_backup_begin etcd_backup_store etcd_backup_prune etcd_backup_done etcd_backup_remove etcd_backup_recorded etcd_backup_fetch etcd_sources etcd_best_source"},
-	{"Steps of restores", "etcd_remains etcd_data_dir etcd_survivor etcd_salvage etcd_restore_access etcd_snapshot_restore etcd_data_swap etcd_restore_point etcd_restore_check etcd_restore_undo etcd_old_cluster_check etcd_old_data_export etcd_old_data_import"},
+	{"Steps of restores", "etcd_remains etcd_data_dir etcd_survivor etcd_salvage etcd_restore_access etcd_snapshot_restore etcd_loss_check etcd_data_swap etcd_restore_point etcd_restore_check etcd_restore_undo etcd_old_cluster_check etcd_old_data_export etcd_old_data_import etcd_restore_loss etcd_final_loss upload_link"},
 	{"Preparing hosts", "etcd_needs etcd_install"},
 	{"Steps of upgrades", "etcd_installed etcd_upgrade_check etcd_program_send etcd_program etcd_program_undo etcd_program_done etcd_downgrade"},
 	{"Steps of configure", "etcd_configure_undo etcd_configure_done"},

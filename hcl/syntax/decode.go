@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -78,7 +79,7 @@ func (d *decoder) checkFile(f *File) {
 
 func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 	place := diag.Place{In: blockTitle(b)}
-	o := d.openBlock(b, place, "type", "default", "description", "sensitive", "nullable", "needs_elements", "deprecated")
+	o := d.openBlock(b, place, "type", "default", "description", "sensitive", "nullable", "needs_elements", "source", "deprecated")
 	o.allowBlocks("validation")
 	labels, ok := o.requireLabels("NAME")
 	if !ok {
@@ -94,6 +95,7 @@ func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 	v.Sensitive = o.boolArgument("sensitive")
 	v.Nullable = o.boolArgument("nullable") || o.attrs["nullable"] == nil && v.Default != nil && v.Default.Text() == "null"
 	v.NeedsElements = o.boolArgument("needs_elements")
+	v.Source = d.decodeSource(o, place)
 	v.Deprecated, _ = o.stringArgument("deprecated")
 	for _, inner := range b.Body.Blocks {
 		if inner.Type == "validation" {
@@ -101,6 +103,17 @@ func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 		}
 	}
 	p.Variables = append(p.Variables, v)
+}
+
+// decodeSource returns "" unless the variable declares that it names a source.
+func (d *decoder) decodeSource(o *block, place diag.Place) sourcename.Kind {
+	text, where := o.stringArgument("source")
+	kind := sourcename.Kind(text)
+	if kind == "" || slices.Contains(sourcename.ListKinds(), kind) {
+		return kind
+	}
+	d.add(diag.New(diag.NotLiteral, "Unknown kind of source", where, place, `Write "snapshot", "moment" or "keys".`))
+	return ""
 }
 
 // inferType returns the type of a default that is a literal string, number or bool; else nil.

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -60,7 +61,8 @@ type Variable struct {
 	Description   string
 	Sensitive     bool
 	Nullable      bool
-	NeedsElements bool // if a person gives it
+	NeedsElements bool            // if a person gives it
+	Source        sourcename.Kind // "" unless it names one
 	Deprecated    string
 	Validations   []*Condition
 	Range         hcl.Range

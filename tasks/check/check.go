@@ -120,7 +120,8 @@ func listFindings(d *diagnose.Diagnosis) (all []Finding) {
 		for _, r := range f.Remedies {
 			found.Remedies = append(found.Remedies, Remedy{
 				Verb: r.Verb, Playbook: r.Playbook, Vars: r.Vars, RunID: r.RunID, TakesOver: r.TakesOver,
-				Manual: r.Manual, Waits: r.Waits, LostRevisions: r.LostRevisions, Rejoins: r.Rejoins,
+				Manual: r.Manual, Waits: r.Waits, Rejoins: r.Rejoins,
+				LostRevisions: r.LostRevisions, NotCounted: slices.Concat(r.LossDoubts, r.LostChanges),
 				Command: w.CommandOf(r), Cost: w.CostOf(r),
 			})
 		}

@@ -118,6 +118,8 @@ type Remedy struct {
 	Waits bool
 	// LostRevisions is how many it loses at most, of those that the hosts show; 0 also if that cannot be counted.
 	LostRevisions int64
+	// NotCounted has the writes that it may lose besides, as noun phrases.
+	NotCounted []string
 	// Rejoins is the hosts whose members it removes only so that they can join again; see Options.
 	Rejoins []string
 	// TakesOver is the ID of the unfinished run of another machine that it takes over; "" if there is none.

@@ -70,10 +70,14 @@ type RemedyRecord struct {
 	Manual        bool     `json:"manual,omitempty"`         // repair never chooses it
 	Waits         bool     `json:"waits,omitempty"`          // a safety rule refuses it until another fault has ended
 	LostRevisions int64    `json:"lost_revisions,omitempty"` // at most, of those that the hosts show
+	NotCounted    []string `json:"not_counted,omitempty"`    // the writes that may be lost besides
 }
 
 func remedyRecord(r check.Remedy) RemedyRecord {
-	return RemedyRecord{Command: r.Command, Playbook: r.Playbook, Vars: r.Vars, Cost: r.Cost, Manual: r.Manual, Waits: r.Waits, LostRevisions: r.LostRevisions}
+	return RemedyRecord{
+		Command: r.Command, Playbook: r.Playbook, Vars: r.Vars, Cost: r.Cost, Manual: r.Manual, Waits: r.Waits,
+		LostRevisions: r.LostRevisions, NotCounted: r.NotCounted,
+	}
 }
 
 func findingRecord(f check.Finding) FindingRecord {

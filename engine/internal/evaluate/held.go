@@ -17,3 +17,13 @@ func MayDifferFromPlan(t *engine.Type, args cty.Value) bool {
 	}
 	return args != cty.NilVal && t.Waits(args)
 }
+
+// ListVarying returns the names of the arguments that may differ from the plan's, also where the others may not.
+func ListVarying(t *engine.Type) (names []string) {
+	for _, a := range t.Args {
+		if a.Varies {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}

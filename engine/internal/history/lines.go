@@ -200,6 +200,8 @@ type AnswerLine struct {
 	Yes      bool      `json:"yes"`
 	By       string    `json:"by"`
 	At       time.Time `json:"at"`
+
+	Covers *world.Cover `json:"covers,omitempty"` // nil unless a yes gives up the writes of a cluster
 }
 
 // OverrideLine is a warning or difference that the operator accepted.

@@ -37,6 +37,7 @@ type State struct {
 	Loops        map[string][]string // the keys of each loop that was begun; never nil
 	Answers      map[string]AnswerLine
 	asked        []Answer        // every answer, in order
+	consent      *givenConsent   // nil before the first yes
 	stages       []Stage         // every state of a phase, in order
 	failing      map[string]bool // tasks that have failed in this process, and were not begun again
 	paused       time.Time       // when a task ended last, or a phase or process began
@@ -238,6 +239,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 	case "answer":
 		return DecodeLine(p, func(l AnswerLine) {
 			f.Answers[l.Task] = l
+			f.noteConsent(l)
 			f.asked = append(f.asked, Answer{Task: l.Task, Question: l.Question, Answer: l.Answer, Yes: l.Yes, By: l.By, At: l.At})
 		})
 	case "override":

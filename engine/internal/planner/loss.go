@@ -26,6 +26,9 @@ func (w *planWalk) planLoss(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 	}
 	look := w.env.NewLook(w.program, host)
+	if !w.asksAnew {
+		look.Consent = w.past.FindConsent(false)
+	}
 	if w.isOnWayForward(e) { // else the run would ask in vain
 		look.Postpone = w.postponeFor(e)
 	}

@@ -60,6 +60,7 @@ type planner struct {
 	alongside []string       // the hosts whose members other rounds of a parallel task may have stopped
 	resumed   *pastRun       // nil for a new run
 	past      *history.State // empty for a new run
+	asksAnew  bool           // a planned question replaces the consent of the past
 
 	attrs    map[hostFolder]plannedAttr // that the planned changes give to folders
 	unsafe   *folderRefusal             // nil unless a task has an unsafe folder

@@ -295,6 +295,8 @@ func (w *planWalk) planConfirm(t *engine.Task, e *Entry, s *engine.Scope) (cty.V
 		}
 		e.Details = append(e.Details, engine.Detail{Name: "precedes", Value: "task." + name})
 	}
+	isAsked := !e.Perhaps && !w.past.Answers[e.Address].Yes
+	w.asksAnew = w.asksAnew || (isAsked && evaluate.MayCover(e.Args))
 	w.noteOwn(t, e)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return evaluate.WithStatus(evaluate.WithConfirmation(evaluate.PlannedResults(t), e.Args), outcome.OK), nil

@@ -17,6 +17,8 @@ task "etcd_needs" "host_needs" {
   hosts   = local.preparing.hosts
   like    = local.preparing.like
   running = local.preparing.running
+
+  restores = lookup(local.preparing, "restores", false)
 }
 
 task "assert" "hosts_have_etcd" {

@@ -3,6 +3,8 @@ locals {
     hosts   = local.hosts
     like    = local.reachable[*].name
     running = []
+
+    restores = true
   }
 }
 

@@ -12,11 +12,6 @@ locals {
 
   # The version that the snapshot must be compatible with: the one that the hosts will start, whatever runs now.
   server = task.installed.lowest == "" ? null : task.installed.lowest
-
-  # What is left of the old cluster. Data of another cluster does not count.
-  own_data = { for name, d in task.data : name => d if !contains(task.before.other, name) }
-  left     = etcd::loss(task.data, task.before, cluster.members[*].name, null)
-  old_id   = task.before.cluster_id != "" ? task.before.cluster_id : local.left.cluster_id
 }
 
 include "recovery/hosts-answer" {}
@@ -38,7 +33,6 @@ task "assert" "hosts_of_members" {
   error_message = "hosts must list hosts of the inventory's members that are not lost, each once. It lists: ${join(", ", local.hosts[*].name)}."
 }
 
-include "recovery/needs" {}
 task "etcd_settings" "settings" { moves_log = true }
 include "recovery/settings-fit" {}
 
@@ -60,6 +54,7 @@ task "stat" "data_root" {
 }
 
 task "etcd_data_dir" "data" {}
+include "recovery/old-data" {}
 
 task "assert" "can_be_renamed" {
   condition     = alltrue([for name, d in task.data : d.immovable == ""])

@@ -1,42 +1,34 @@
 # What the restore loses: writes on the old members, and writes that only another backup or the recording has.
-locals {
-  old_cluster = {
-    data          = task.data
-    remains       = task.before
-    members       = cluster.members[*].name
-    salvaged_host = local.from.salvaged_host
-    salvage       = task.salvage
-  }
-  restores  = merge(local.offered, { revision = local.found.revision })
-  data_loss = etcd::restore_loss(local.old_cluster, local.restores, task.other_sources)
-
-  # For the task below, which runs before a new snapshot is saved.
-  compared  = etcd::restore_loss(local.old_cluster, local.offered, null).count
-  surviving = max(task.before.revision, [for d in local.own_data : d.revision if d.usable]...)
-
-  # Like a salvage, a member's WAL may end with entries that another leader has replaced.
-  is_of_member = local.from.is_member_data && contains(keys(local.own_data), coalesce(local.from.host, "localhost"))
-  is_replayed  = local.is_of_member && task.replay.path != null
-
-  remarks = join("", [for text in task.other_sources.remarks : "; ${text}"])
-}
-
-task "etcd_sources" "other_sources" {
+task "etcd_restore_loss" "loss" {
   cluster_id = local.old_id
   serves     = task.before.quorum
-  surviving  = task.before.quorum ? null : local.surviving
-  revision   = local.offered.revision
-  backup     = task.fetch.name
-  latest     = local.from.moment == "latest"
-  member_ids = local.offered.member_ids
-  own_file   = !local.compared.other_history && local.compared.saved == local.offered.revision
+  answering  = { revision = task.before.revision, applied = task.before.applied }
+  copies     = [for d in local.own_data : d.copy]
+  others     = [for name, d in task.data : d.copy if contains(task.before.other, name)]
   lost       = local.lost
-  salvaged   = local.is_replayed ? local.from.host : local.from.salvaged_host
-  committed  = local.is_replayed ? task.data[local.from.host].revision : coalesce(task.salvage.complete_up_to, 0)
-  members = { for name, d in local.own_data : name => {
-    log_readable = d.log_readable
-    revision     = d.usable ? d.revision : 0
-    applied      = d.applied
-    keys_hash    = d.keys_hash
-  } }
+
+  snapshot = {
+    revision   = local.offered.revision
+    applied    = local.offered.applied
+    member_ids = local.offered.member_ids
+    checksum   = local.offered.checksum
+  }
+  backup = task.fetch.name
+  taken  = task.fetch.taken
+  latest = local.from.moment == "latest"
+
+  member = (
+    local.from.is_new ? task.member.host :
+    var.salvage != null ? local.from.salvaged_host :
+    local.from.is_member_data ? coalesce(local.from.host, "localhost") : null
+  )
+  replayed = task.replay.path != null
+  salvage = {
+    highest_revision = task.salvage.highest_revision
+    index            = task.salvage.index
+    complete_up_to   = task.salvage.complete_up_to
+    member_id        = task.salvage.member_id
+    verdict          = task.salvage.verdict
+    unproven         = task.salvage.unproven
+  }
 }

@@ -11,8 +11,8 @@ locals {
     local.from.moment != null ? "it was chosen with the variable at" :
     !coalesce(local.offered.hashed, true) || task.replay.path != null ? "it has no checksum" : ""
   )
-  is_serving = task.before.quorum || length(concat(task.before.serving, task.before.other_ids)) > 0
-  tests      = local.always_tested != "" || (local.is_serving && !local.was_tested)
+  unhashed = var.snapshot_from_data_dir || !coalesce(local.offered.hashed, true)
+  tests    = local.always_tested != "" || (local.is_serving && !local.was_tested)
 
   test_note = (
     local.always_tested != "" ? "The snapshot gets a test restore before anything is stopped, because ${local.always_tested}." :
@@ -25,15 +25,21 @@ locals {
 # Clients continue from the last revision that they saw, and their simple tokens have a raft index. So the new cluster has
 # to begin above both.
 locals {
-  raise   = etcd::raise_revision(local.found.revision, max(local.left.highest, local.data_loss.highest), run.started_at)
+  raise   = etcd::raise_revision(local.found.revision, task.loss.highest, run.started_at)
   index   = etcd::raise_revision(local.found.revision, max(0, [for d in task.data : d.index]...), run.started_at).revision
   raises  = !var.keep_revision && var.revision_bump == 0
   bump    = local.raises ? local.raise.bump : var.revision_bump
   too_low = var.revision_bump > 0 && var.revision_bump <= local.raise.behind
-  raising = local.raises ? "; the revision is raised" : ""
   advice = (
     local.too_low ? "revision_bump is too small: clients have seen higher revisions, and would miss changes." :
     var.keep_revision ? "With keep_revision, clients miss changes and may share a lock until they are restarted." :
     ""
   )
+}
+
+# For the headline.
+locals {
+  copying = var.grow == null && local.grows ? ["the link is slow, so only ${local.hosts[0].name} gets the snapshot, and the others then join"] : []
+  clauses = concat(local.raises ? ["the revision is raised"] : [], task.access.changes, local.copying, task.loss.remarks)
+  remarks = join("", [for text in local.clauses : "; ${text}"])
 }

@@ -4,12 +4,12 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.data_loss.is_counted ? max(local.lost_in_all, local.lost_unswapped) : null
+  value       = task.final_loss.revisions
   description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
 }
 
 output "not_counted" {
-  value       = local.data_loss.not_counted
+  value       = task.loss.not_counted
   description = "Which writes may be lost besides those in lost_revisions; null if there are none."
 }
 
@@ -71,13 +71,6 @@ output "undo_command" {
 }
 
 locals {
-  # If clients wrote after task.last_data, while the run was interrupted, the swaps have counted again.
-  lost_in_all = etcd::loss_after_stop(local.data_loss, task.last_data, [for s in task.swap : s.recounted]).revisions
-
-  lost_unswapped = etcd::loss_after_stop(
-    local.data_loss, { for name, d in task.data_set_aside : name => d if d.status != "skipped" }, [],
-  ).revisions
-
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot && !contains(local.to_enable, h.name)]
 }

@@ -16,7 +16,6 @@ locals {
 
   lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
   warnings = compact([
-    local.data_loss.discarding, local.data_loss.uncounted_warning,
     local.test_note, local.advice, local.space,
     "etcd will be stopped on ${join(", ", local.reachable[*].name)}.", local.plain, local.lost_hosts_warning,
   ])
@@ -29,9 +28,9 @@ task "confirm" "right_backup" {
 }
 
 task "confirm" "salvaged" {
-  when    = var.salvage == null ? false : !local.data_loss.salvages_all
-  message = local.data_loss.salvage.warning
-  typed   = local.data_loss.salvage.answer
+  when    = var.salvage != null && task.loss.salvage_question != ""
+  message = task.loss.salvage_question
+  typed   = task.loss.salvage_answer
 }
 
 task "confirm" "authentication" {

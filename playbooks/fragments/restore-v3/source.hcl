@@ -1,5 +1,20 @@
-# Gets the snapshot that local.from describes, and reads it. For a new snapshot, it only chooses the member.
+# Gets the snapshot, and reads it. For a new snapshot, it only chooses the member.
 locals {
+  # The source that the variables name, and the one that is restored. Its kind is backup, file, moment, salvage or new.
+  choice = {
+    snapshot               = var.snapshot
+    at                     = var.at
+    salvage                = var.salvage
+    snapshot_on            = var.snapshot_on
+    snapshot_from_data_dir = var.snapshot_from_data_dir
+  }
+  named = etcd::restore_source(local.choice, cluster.on, run.rehearsal)
+  from = (
+    task.best.snapshot == null
+    ? local.named
+    : etcd::restore_source(merge(local.choice, { snapshot = task.best.snapshot }), cluster.on, false)
+  )
+
   # The results of a skipped task are null. So local.offered has only nulls for a new snapshot.
   given_host    = local.from.host == null ? null : host[local.from.host]
   snapshot_host = task.replay.path == null ? local.given_host : null
@@ -9,7 +24,9 @@ locals {
     task.replay.path != null ? task.replay.path :
     local.from.path
   )
-  offered = merge(local.snapshot_host == null ? task.offered_here : task.offered_there, { taken = task.fetch.taken })
+  offered = local.snapshot_host == null ? task.offered_here : task.offered_there
+
+  is_sent_from_here = !local.from.is_new && local.snapshot_host == null
 
   # The member that a new snapshot is taken from, and the host that has the snapshot; null for this machine.
   saver      = [for h in local.reachable : h if h.name == task.member.host]
@@ -24,7 +41,6 @@ locals {
     size       = coalesce(local.offered.size, task.save.size)
     kubernetes = coalesce(local.offered.kubernetes, task.save.kubernetes)
   }
-  unhashed = var.snapshot_from_data_dir || !coalesce(local.offered.hashed, true)
 
   # If no host has etcd yet, the backup shows which version the cluster had.
   version_to_install = concat(compact([task.host_needs.version, task.fetch.version]), [cluster.install.version])[0]
@@ -32,34 +48,17 @@ locals {
   next_server        = local.installs_version ? local.version_to_install : local.server
 }
 
+task "assert" "one_source" {
+  condition     = local.named.problem == ""
+  error_message = local.named.problem
+}
+
 task "etcd_best_source" "best" {
   when       = local.named.is_new && var.snapshot_on == null && !task.before.quorum
   cluster_id = local.old_id
-  hosts      = keys(local.own_data)
-  usable     = [for name, d in local.own_data : name if d.usable]
+  copies     = [for d in local.own_data : d.copy]
   revision   = task.before.revision
-}
-
-# A caller may know the snapshot only during the run. So both conditions repeat their when, or the plan would refuse.
-task "assert" "one_source" {
-  when = local.from.moment != null
-  condition = (
-    local.from.moment == null
-    || ((var.snapshot == null || var.at == null) && local.given_host == null && !var.snapshot_from_data_dir)
-  )
-  error_message = "at builds its own snapshot from the continuous backup. Leave out snapshot, snapshot_on and snapshot_from_data_dir, or leave out at."
-}
-
-task "assert" "one_snapshot_host" {
-  when          = local.from.names_host
-  condition     = !local.from.names_host || (local.from.named_host != "" && var.snapshot_on == null)
-  error_message = var.snapshot_on == null ? "The inventory has no host for ${coalesce(var.snapshot, "/")}. Write snapshot=HOST:/PATH with the name of a host block." : "snapshot names its host already. Leave out snapshot_on."
-}
-
-task "assert" "only_salvage" {
-  when          = var.salvage != null
-  condition     = var.snapshot == null && var.at == null && var.snapshot_on == null && !var.snapshot_from_data_dir
-  error_message = "salvage makes its own snapshot. Leave out snapshot, at, snapshot_on and snapshot_from_data_dir, or leave out salvage."
+  lost       = local.lost
 }
 
 task "assert" "salvages_member" {

@@ -12,23 +12,24 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/keyspace"
 )
 
-// PinSources returns values.Vars with absolute paths and times in the variables by which a shipped playbook names its
+// PinSources returns values.Vars with absolute paths and times in the variables by which a playbook names its
 // source or its local directory. A run and a saved plan record these values, and so mean the same later and in another directory.
 func PinSources(pb *hcl.Playbook, values hcl.Values, now time.Time) ([]string, error) {
 	vars := slices.Clone(values.Vars)
 	for name, typed := range ReadSources(pb, values) {
 		var pinned string
 		var err error
-		switch name {
-		case site.ShippedVariable(pb, "at"):
+		switch pb.Variable(name).Source {
+		case sourcename.OfMoment:
 			pinned = keyspace.PinMoment(typed, now)
-		case site.ShippedVariable(pb, "from"):
+		case sourcename.OfKeys:
 			pinned = keyspace.PinSource(typed, now)
-		default:
+		case sourcename.OfSnapshot:
 			pinned, err = keyspace.PinSnapshot(typed, now)
 		}
 		if err != nil {
@@ -74,25 +75,21 @@ func setValue(vars []string, name, value string) []string {
 	return append(vars, name+"="+value)
 }
 
-// ReadSources returns those of the shipped variables at, from and snapshot that are set, by their names in pb. It leaves
-// out a snapshot on the host in snapshot_on.
+// ReadSources returns the variables that declare a source and are set, by their names in pb. It leaves out a snapshot on
+// the host in snapshot_on.
 func ReadSources(pb *hcl.Playbook, values hcl.Values) map[string]string {
-	if !pb.Serves(engine.FetchesBackup) {
+	if !slices.ContainsFunc(pb.Variables(), func(v hcl.Variable) bool { return pb.Variable(v.Name).Source != "" }) {
 		return nil
 	}
-	names := []string{site.ShippedVariable(pb, "at"), site.ShippedVariable(pb, "from")}
 	inputs, _ := pb.Inputs(nil, values) // Bind reports wrong values
-	hasNoHost := func(in engine.Input) bool {
-		return in.Name == site.ShippedVariable(pb, "snapshot_on") && in.Value.IsNull()
-	}
-	if slices.ContainsFunc(inputs, hasNoHost) {
-		names = append(names, site.ShippedVariable(pb, "snapshot"))
-	}
+	isOnHost := slices.ContainsFunc(inputs, func(in engine.Input) bool {
+		return in.Name == site.ShippedVariable(pb, "snapshot_on") && !in.Value.IsNull()
+	})
 	sources := map[string]string{}
-	for _, in := range inputs {
-		file := filepath.Base(pb.Variable(in.Name).File.Name)
-		isOfRestore := file == "restore-v3.hcl" || file == "restore-keys.hcl" // a site's own variable may mean anything
-		if isOfRestore && slices.Contains(names, in.Name) && hasPlainText(in) {
+	for _, in := range lists.Filter(inputs, hasPlainText) {
+		kind := pb.Variable(in.Name).Source
+		isElsewhere := kind == sourcename.OfSnapshot && isOnHost
+		if kind != "" && !isElsewhere {
 			sources[in.Name] = in.Value.AsString()
 		}
 	}

@@ -10,9 +10,10 @@ import (
 // step is one run of a playbook.
 type step struct {
 	playbook string
-	before   int     // members that served the drill's keys
-	planned  *budget // the last one of the plan, if it has any
-	status   string  // of the run; "" if it has not ended
+	before   int           // members that served the drill's keys
+	planned  *budget       // the last one of the plan, if it has any
+	status   string        // of the run; "" if it has not ended
+	foreseen *foreseenLoss // nil unless repair has chosen it
 }
 
 // runSteps runs etcdplay, and applies the rule Harm to each step. With a playbook, the command is one
@@ -40,6 +41,7 @@ func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (
 			}
 			number = r.Data.Number
 			begin(cmp.Or(r.Data.Playbook, r.Data.Command))
+			s.foreseen = &r.Data.foreseenLoss
 		case "task_planned":
 			if s != nil && r.Place != "rescue" && r.After != nil && r.After.Known {
 				s.planned = r.After
@@ -47,6 +49,7 @@ func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (
 		case "summary":
 			if s != nil {
 				s.status = r.Status
+				d.judgeCount(s, r.Outputs)
 			}
 		case "repair_end":
 			end = r.Data

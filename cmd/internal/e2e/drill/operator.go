@@ -34,8 +34,9 @@ type record struct {
 	Diagnostic struct {
 		Detail string
 	} `json:"diagnostic"`
-	Raw  json.RawMessage `json:"data"`
-	Data data            `json:"-"`
+	Outputs lossOutputs     `json:"outputs"`
+	Raw     json.RawMessage `json:"data"`
+	Data    data            `json:"-"`
 }
 
 // data is the data of the records verdict, finding, repair_step and repair_end.
@@ -46,6 +47,7 @@ type data struct {
 	Playbook, Command string
 	Result            string
 	Findings          []finding
+	foreseenLoss
 }
 
 type budget struct {

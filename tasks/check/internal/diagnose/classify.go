@@ -53,14 +53,13 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 	m.Diverged = j.HasQuorum() && member.Health != world.Healthy && j.findDivergence(h) != NotDiverged
 	m.Copy = j.classifyCopy(h)
 	if !h.NoData && j.isOwnData(h) {
-		m.WAL = h.WAL()
+		m.WAL, m.Left = h.WAL(), h.Data.AsCopy(h.Name)
 	}
 	m.V2 = j.classifyV2(h)
 	if h.NoData {
 		m.Stored.Known = true
 	} else if d := h.Data; d != nil {
 		m.Stored = world.Data{Known: true, Present: d.Exists, Member: d.Member, Cluster: d.Cluster}
-		m.Skips = d.Skips
 	}
 	return m
 }

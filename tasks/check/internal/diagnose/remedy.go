@@ -14,17 +14,18 @@ import (
 
 // Remedy is one run that may end a finding.
 type Remedy struct {
-	Verb            string // "run" or "plan", or for an open run "resume" or "abort"
-	Playbook        string
-	Vars            []string // each NAME=VALUE
-	RunID           string
-	TakesOver       string // the ID of a facts.LeftRun
-	Manual          bool   // only a person can know that it is right
-	Waits           bool   // Refusal keeps it from running until another fault has ended
-	Refusal         world.Check
-	LostRevisions   int64 // at most; 0 also if that cannot be counted
-	IsLossUncounted bool
-	Rejoins         []string // the hosts whose members it removes only so that they can join again
+	Verb                    string // "run" or "plan", or for an open run "resume" or "abort"
+	Playbook                string
+	Vars                    []string // each NAME=VALUE
+	RunID                   string
+	TakesOver               string // the ID of a facts.LeftRun
+	Manual                  bool   // only a person can know that it is right
+	Waits                   bool   // Refusal keeps it from running until another fault has ended
+	Refusal                 world.Check
+	LostRevisions           int64 // at most; 0 also if that cannot be counted
+	IsLossUncounted         bool
+	LossDoubts, LostChanges []string // as in sources.Loss
+	Rejoins                 []string // the hosts whose members it removes only so that they can join again
 
 	Cost      Cost
 	Condition Condition

@@ -39,8 +39,11 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		}
 		r.Waits = s.Refusal.ID != ""
 		r.Refusal = s.Refusal
-		r.LostRevisions = max(s.Loss, 0)
-		r.IsLossUncounted = s.Loss < 0
+		r.IsLossUncounted = !s.Loss.IsCounted
+		if s.Loss.IsCounted {
+			r.LostRevisions = s.Loss.Revisions()
+		}
+		r.LossDoubts, r.LostChanges = s.Loss.Doubts, s.Loss.Changes
 		emptied := j.hostsThat(lacksWAL)
 		if s.Action.MakesCluster() && len(f.Remedies) == 0 && len(emptied) > 1 {
 			r.Emptied = emptied

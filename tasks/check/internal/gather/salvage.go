@@ -65,7 +65,7 @@ func describeSalvage(h *facts.Host, r salvage.Report, now time.Time) sources.Sou
 	s := sources.Source{
 		Kind: sources.Salvage, Name: host, Title: "the salvaged data of " + host, ClusterID: r.ClusterID, MemberID: r.MemberID,
 		Begin: now, End: now, Revision: r.Revision, Playbook: "restore-v3", Vars: []string{"salvage=" + host},
-		Uncommitted: r.Revision - r.CompleteUpTo,
+		Uncommitted: r.Revision - r.CompleteUpTo, Files: sources.Progress{Revision: r.HighestRevision, Applied: r.Index},
 	}
 	if r.Revision == r.HighestRevision { // else the snapshot ends before r.Index
 		s.Applied, s.WAL = r.Index, h.WAL()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
 // harms are what can be wrong with a machine, the worst first. None applies in a healthy cluster.
@@ -191,7 +192,7 @@ func (m *Machine) canServe(scattered []*Machine) bool {
 func (m *Machine) serve(revision int64, applied uint64) {
 	m.Process = Serving
 	m.Data = Own
-	m.Copy = world.Remains{}
+	m.Copy, m.Left = world.Remains{}, sources.Copy{}
 	m.NeverServed = false
 	m.Fails = false
 	m.Member.Name = m.Member.Label()

@@ -167,7 +167,7 @@ func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 	on, serves := step.On[0], s.hasQuorum()
 	e.forbid("the quorum is lost", serves && !next.hasQuorum(), path)
 	e.forbid("the only copy of writes is given up unconfirmed", findNewest(next) < findNewest(s) && !step.Action.MakesCluster(), path)
-	e.forbid("a loss is counted too low", findNewest(s)-findNewest(next) > step.Loss && step.Loss >= 0, path)
+	e.forbid("a loss is counted too low", step.Loss.IsCounted && findNewest(s)-findNewest(next) > step.Loss.Revisions(), path)
 	if step.Action == Start && !serves {
 		behind := lists.Filter(s.Machines, func(m *Machine) bool {
 			return m.isVoter() && m.Data == Behind && (m.Process == Waiting || slices.Contains(step.On, m))

@@ -2,59 +2,37 @@ package recovery
 
 import (
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
-// uncounted is a Step.Loss that cannot be counted.
-const uncounted = -1
-
 // countLoss returns the Loss of a step.
-func (v view) countLoss(a Action, m *Machine) int64 {
+func (v view) countLoss(a Action, m *Machine) sources.Loss {
 	switch {
 	case a.canBeUndone():
-		return 0
 	case a.MakesCluster():
 		return v.countLossOfNewCluster(m)
-	case m.Diverged:
-		return uncounted
-	case m.Data == NotRead && !m.hasMember():
-		return uncounted
+	case m.Diverged, m.Data == NotRead && !m.hasMember():
+		return sources.Loss{}
 	}
-	return 0 // a live cluster has all writes of a member that is neither ahead nor diverged
+	return sources.Loss{IsCounted: true} // a live cluster has all writes of a member that is neither ahead nor diverged
 }
 
-func (v view) countLossOfNewCluster(source *Machine) int64 {
-	if v.serves || source.Copy.Revision == 0 || v.has(hasLostWrites) {
-		return uncounted
+func (v view) countLossOfNewCluster(source *Machine) sources.Loss {
+	if v.serves || source.Copy.Revision == 0 {
+		return sources.Loss{}
 	}
-	if !v.hasOneHistory(source) {
-		return uncounted
-	}
-	highest := world.FindReach(v.listDatabases()).Highest
-	for _, m := range v.Machines {
-		if m == v.backup && highest > 0 {
-			highest = max(highest, m.Copy.Revision)
+	r := sources.Replacement{ClusterID: v.ClusterID, Stored: v.History, WALs: map[string]*sources.WAL{}}
+	r.Answering.Revision, r.Answering.Applied = v.findProgress()
+	for _, m := range lists.Filter(v.Machines, isHost) {
+		if m.Role == Listed || m.Role == Missing {
+			r.Members = append(r.Members, m.Member.Host)
+		}
+		if m.Left.Host != "" {
+			r.Copies = append(r.Copies, m.Left)
+			r.WALs[m.Left.Host] = m.WAL
 		}
 	}
-	var skipped int64
-	for _, m := range v.Machines {
-		if m.Copy.Revision > 0 { // else its data is of another cluster
-			skipped = max(skipped, world.CountSkipped(m.Skips, source.Copy.Revision))
-		}
-	}
-	return world.LostRevisions(highest, source.Copy.Revision+skipped)
-}
-
-func hasLostWrites(m *Machine) bool { return m.HasLostWrites }
-
-// hasOneHistory reports whether the revisions of all sources count the same writes as those of this source.
-func (v view) hasOneHistory(source *Machine) bool {
-	if v.ranking.Best == nil || v.History.FindLoss(v.ClusterID) != nil {
-		return false
-	}
-	isOfEndedHistory := v.History.HistoryOf(v.SourceOf(source)) != v.History.HistoryOf(v.SourceOf(v.ranking.Best))
-	return !isOfEndedHistory && len(v.ranking.Conflicts) == 0 && v.countOverruled(source) == 0 && !v.isSplit
+	return r.CountLoss(sources.Kept{Source: v.SourceOf(source)})
 }
 
 // FindSplit is sources.FindSplit for all hosts, including those whose database is damaged.

@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/quorum"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
 // observe returns what etcd_remains sees. Unlike repair, it has no member list if no member answers. In listConditions,
@@ -121,12 +122,17 @@ func impliedEvidence(m *Machine) world.HostEvidence {
 	return world.HostEvidence{Host: m.Member.Host, Looked: m.Host != Unread, Running: runs, Stalled: runs && m.Data == Useless}
 }
 
-// listSteps is ListSteps for machines that may have no Evidence of their own.
+// listSteps is ListSteps for machines that may have no Evidence of their own, and have only a Copy of their data.
 func listSteps(s State) Steps {
 	implied := lists.Filter(s.Machines, func(m *Machine) bool { return m.Evidence.Host == "" })
 	for _, m := range implied {
 		m.Evidence = impliedEvidence(m)
 		m.Evidence.Dead = m.MayBeLost()
+	}
+	for _, m := range lists.Filter(s.Machines, isHost) {
+		if c := m.Copy; c.Revision > 0 {
+			m.Left = sources.Copy{Host: c.Host, Revision: c.Revision, Applied: c.Applied, IsUsable: c.Readable, End: world.WALEnd{Index: c.Applied}}
+		}
 	}
 	steps := s.ListSteps()
 	for _, m := range implied {

@@ -39,7 +39,7 @@ type Machine struct {
 
 	WAL    *sources.WAL    // nil unless a WAL of this cluster was read
 	Source *sources.Source // what a machine with the role Backup stands for
-	Skips  []world.Skip    // that its database records
+	Left   sources.Copy    // for the count of a loss; zero unless it has data of this cluster
 
 	// Evidence is the host as a recovery playbook sees it, given the lost hosts and other clusters that the step names.
 	// Its zero value proves nothing.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
 // Step is an action on some machines.
@@ -14,9 +15,8 @@ type Step struct {
 	On     []*Machine // several only for Start, Restart and Readdress
 	Reason string     // why the action helps, as a clause; different reasons of several machines are joined by "; "
 	// Survivor is the machine whose database is kept if a Readdress with the Doubt Rival ends in a recovery; else nil.
-	Survivor *Machine
-	// Loss is how many revisions are lost at most, of those that the machines show; -1 if that cannot be counted.
-	Loss        int64
+	Survivor    *Machine
+	Loss        sources.Loss // of the writes that the machines show
 	Doubt       Doubt
 	DoubtReason string      // why a person has to decide about the first machine, as a clause; "" if Doubt is Shown
 	Refusal     world.Check // the safety rule that refuses it as the cluster is now; its ID is "" if none does

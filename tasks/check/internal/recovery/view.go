@@ -20,7 +20,6 @@ type view struct {
 	databases Ranking  // of the members' databases alone
 	survivor  *Machine // it has the best database
 	backup    *Machine // it is the best of the other sources
-	isSplit   bool     // see FindSplit
 
 	// If it has one:
 	betterLeader *Machine // see world.Cluster.BetterLeader
@@ -60,7 +59,6 @@ func (s State) view() view {
 	candidates := s.listCandidates()
 	v.ranking = s.rank(candidates)
 	v.databases = s.rank(lists.Filter(candidates, isHost))
-	v.isSplit = s.FindSplit() != nil
 	v.survivor = v.databases.Best
 	v.backup = s.rank(lists.Filter(candidates, isBackup)).Best
 	return v

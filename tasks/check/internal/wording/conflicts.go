@@ -51,5 +51,6 @@ func (w Writer) describeUncounted(r diagnose.Remedy) string {
 		}
 	}
 	return when(r.IsLossUncounted, " This check cannot count those writes.") +
+		when(len(r.LostChanges) > 0, " You also lose "+prose.List(r.LostChanges)+".") +
 		when(len(wals) > 0, " The entries in "+prose.List(wals)+" were not compared, and may be further writes.")
 }

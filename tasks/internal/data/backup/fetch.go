@@ -230,7 +230,7 @@ func OneLine(err error) string {
 // IsChoice reports whether text can stand for a backup, as the name that etcd_backup_fetch takes does,
 // and not for a file. So does at:MOMENT, with what that task takes as at.
 func IsChoice(text string) bool {
-	if at, isMoment := strings.CutPrefix(text, sourcename.MomentPrefix); isMoment {
+	if form, _, at := sourcename.Split(text); form == sourcename.Moment {
 		_, err := ParseMoment(at)
 		return err == nil
 	}
@@ -254,7 +254,7 @@ type FetchedSource struct {
 // FetchSource does what etcd_backup_fetch does, with the snapshot below dir. l.StateDir is only searched for segments that wait.
 func FetchSource(ctx context.Context, l engine.Look, name, dir string) (FetchedSource, error) {
 	a := FetchArgs{Name: name, AllowDoubts: true}
-	if at, isMoment := strings.CutPrefix(name, sourcename.MomentPrefix); isMoment {
+	if form, _, at := sourcename.Split(name); form == sourcename.Moment {
 		a.Name, a.At = "", at
 	}
 	f, err := FetchBelow(ctx, l, a, dir)

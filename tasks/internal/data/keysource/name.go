@@ -83,7 +83,7 @@ func SpellMoment(at string) string {
 }
 
 func refuseName(text string) error {
-	if at, isMoment := strings.CutPrefix(text, sourcename.MomentPrefix); isMoment {
+	if form, _, at := sourcename.Split(text); form == sourcename.Moment {
 		const forms = "Use latest, a revision above 0, or a time with its zone, such as 2026-12-24T14:05:00Z"
 		return fmt.Errorf("%q is not a recorded moment. %s", at, cmp.Or(when.Advise(at, time.Now()), forms))
 	}

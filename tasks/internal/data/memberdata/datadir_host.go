@@ -257,14 +257,24 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	h.Removed = h.isRemoved()
 	// Each entry between the database and the beginning of the log may have been a write.
 	h.LastWrite, h.WriteTerm = from.GetIndex(), from.GetTerm()
-	ahead := max(int64(from.GetIndex())-int64(h.Applied), 0)
+	applied := h.Applied
+	isOpen := h.Locked && h.Outline != nil
+	if isOpen {
+		applied = h.Outline.Applied
+	}
+	ahead := max(int64(from.GetIndex())-int64(applied), 0)
 	highest := int64(1) // revision that the entries can lead to
 	for _, e := range entries {
-		if e.mayWrite {
+		switch e.kind {
+		case v3Write:
 			h.LastWrite, h.WriteTerm, highest = e.index, e.term, highest+1
-			if e.index > h.Applied {
+			if e.index > applied {
 				ahead++
 			}
+		case v2Write:
+			h.LastV2Write = e.index
+		case authChange:
+			h.LastAuthChange = e.index
 		}
 	}
 	if h.Outline != nil {
@@ -272,6 +282,9 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	}
 	if h.Whole {
 		h.Ahead = ahead
+	}
+	if isOpen {
+		h.Outline.Ahead = &ahead
 	}
 	h.LogLacksWrites = from.GetIndex() == 0 && h.Outline != nil && highest < h.Outline.Revision
 	if from.GetIndex() == 0 && h.isBootstrappedOverDatabase() {

@@ -105,7 +105,7 @@ func identify(e *raftpb.Entry) lineage.Entry {
 	id := lineage.Entry{Index: e.GetIndex(), Term: e.GetTerm()}
 	if data := e.GetData(); len(data) > 0 {
 		id.Sum = max(1, crc32.ChecksumIEEE(data))
-		id.IsWrite = e.GetType() == raftpb.EntryNormal && (mayRaiseRevision(data) || changesAuth(data))
+		id.IsWrite = e.GetType() == raftpb.EntryNormal && classifyEntry(data) != otherEntry
 	}
 	return id
 }

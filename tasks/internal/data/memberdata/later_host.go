@@ -15,34 +15,35 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // CountLaterWrites returns how many writes of clients a member has after a position, at most. It counts as ReadUsage
 // does, and takes each entry that the WAL lacks for a write. etcd may be running.
-func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRequest) (int64, error) {
+func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRequest) (found oldcluster.LaterWrites, _ error) {
 	segments, err := listSegments(root.Path(q.WALDir))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, wal.ErrFileNotFound) {
-		return 0, nil
+		return found, nil
 	}
 	if err != nil {
-		return 0, err
+		return found, err
 	}
 	newest, err := os.Stat(segments[len(segments)-1].path)
 	if err != nil {
-		return 0, err
+		return found, err
 	}
 	if q.Within > 0 && time.Since(newest.ModTime()) > q.Within {
-		return 0, nil
+		return found, nil
 	}
 	w, err := openSegments(segments)
 	if err != nil {
-		return 0, err
+		return found, err
 	}
 	defer w.close()
 	var later Usage
-	var covered oldcluster.Position
+	var covered world.WALEnd
 	var last uint64 // the index up to which entries are covered or counted
 	skipTo := func(index uint64) {
 		later.Writes += int64(max(index, last) - last)
@@ -51,8 +52,8 @@ func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRe
 	err = w.walk(wal.NewDecoder(w.rewind()...), func(r *walpb.Record) error {
 		switch r.GetType() {
 		case wal.MetadataType:
-			_, cluster := rawformat.ParseOwner(r.Data)
-			covered = q.After[cluster]
+			_, found.End.ClusterID = rawformat.ParseOwner(r.Data)
+			covered = q.After.EndOf(found.End.ClusterID)
 			last = max(last, covered.Index)
 		case wal.SnapshotType:
 			var s walpb.Snapshot
@@ -67,6 +68,7 @@ func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRe
 			}
 			skipTo(e.GetIndex() - 1)
 			last = max(last, e.GetIndex())
+			found.End.Term, found.End.Index = e.GetTerm(), e.GetIndex()
 			isLater := e.GetIndex() > covered.Index || e.GetTerm() > covered.Term
 			if isLater && e.GetType() == raftpb.EntryNormal {
 				later.count(e.GetData())
@@ -74,5 +76,9 @@ func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRe
 		}
 		return nil
 	})
-	return later.Writes, err
+	found.Count = later.Writes
+	if q.After.IsCounted() { // the end of a lease makes a revision if it deletes keys
+		found.Count += later.Revocations
+	}
+	return found, err
 }

@@ -7,11 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 )
 
@@ -25,7 +28,8 @@ func TestCountLaterWrites(t *testing.T) {
 	entry := func(term, index uint64, data []byte) *raftpb.Entry {
 		return &raftpb.Entry{Term: &term, Index: &index, Data: data}
 	}
-	entries := []*raftpb.Entry{entry(1, 4, put), entry(2, 5, nil), entry(2, 6, put), entry(3, 7, nil)}
+	revoke, _ := proto.Marshal(&etcdserverpb.InternalRaftRequest{LeaseRevoke: &etcdserverpb.LeaseRevokeRequest{ID: 1}}) // it is valid
+	entries := []*raftpb.Entry{entry(1, 4, put), entry(2, 5, nil), entry(2, 6, put), entry(3, 7, nil), entry(3, 8, revoke)}
 	if err := errors.Join(w.Save(&raftpb.HardState{}, entries), w.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -34,6 +38,10 @@ func TestCountLaterWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	const day = 24 * time.Hour
+	counted := world.Cover{WALs: []world.WALEnd{{Term: 2, Index: 6}}, Counted: []string{"a"}}
+	if got, err := CountLaterWrites(t.Context(), "", oldcluster.WritesRequest{WALDir: dir, After: counted, Within: day}); got.Count != 1 || err != nil {
+		t.Errorf("a revoked lease after a count of revisions: got %d, %v, want 1", got.Count, err)
+	}
 	for name, c := range map[string]struct {
 		term, index uint64
 		within      time.Duration
@@ -46,10 +54,10 @@ func TestCountLaterWrites(t *testing.T) {
 		"before the interruption":  {1, 4, time.Minute, 0},
 		"the clock was set back":   {1, 4, -time.Minute, 1},
 	} {
-		after := map[string]oldcluster.Position{"": {Term: c.term, Index: c.index}}
+		after := world.Cover{WALs: []world.WALEnd{{Term: c.term, Index: c.index}}}
 		got, err := CountLaterWrites(t.Context(), "", oldcluster.WritesRequest{WALDir: dir, After: after, Within: c.within})
-		if got != c.want || err != nil {
-			t.Errorf("%s: got %d, %v, want %d", name, got, err, c.want)
+		if got.Count != c.want || err != nil {
+			t.Errorf("%s: got %d, %v, want %d", name, got.Count, err, c.want)
 		}
 	}
 }

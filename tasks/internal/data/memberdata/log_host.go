@@ -35,8 +35,8 @@ type raftLog struct {
 
 type logEntry struct {
 	term, index uint64
-	file        int32  // its position in the log
-	mayWrite    bool   // it may raise the revision
+	file        int32 // its position in the log
+	kind        entryKind
 	putKey      uint32 // the checksum of its key, if it is a put outside a transaction; else 0
 }
 
@@ -134,7 +134,7 @@ func (l *raftLog) decode(w *walReader, d recordDecoder) error {
 			}
 			entry := logEntry{term: e.GetTerm(), index: e.GetIndex(), file: w.current}
 			if e.GetType() == raftpb.EntryNormal {
-				entry.mayWrite, entry.putKey = mayRaiseRevision(e.GetData()), sumPutKey(e.GetData())
+				entry.kind, entry.putKey = classifyEntry(e.GetData()), sumPutKey(e.GetData())
 			}
 			l.entries = append(l.entries, entry)
 			if e.GetType() == raftpb.EntryConfChange {

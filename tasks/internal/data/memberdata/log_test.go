@@ -82,11 +82,11 @@ func TestLog(t *testing.T) {
 }
 
 func TestReplacedEntries(t *testing.T) {
-	l := raftLog{entries: []logEntry{{1, 1, 0, true, 0}, {1, 1, 1, true, 0}, {1, 2, 1, true, 0}, {1, 3, 1, true, 0}, {2, 2, 1, false, 0}}}
-	if err := l.dropReplaced(1); err != nil || !reflect.DeepEqual(l.entries, []logEntry{{1, 1, 1, true, 0}, {2, 2, 1, false, 0}}) {
+	l := raftLog{entries: []logEntry{{1, 1, 0, v3Write, 0}, {1, 1, 1, v3Write, 0}, {1, 2, 1, v3Write, 0}, {1, 3, 1, v3Write, 0}, {2, 2, 1, otherEntry, 0}}}
+	if err := l.dropReplaced(1); err != nil || !reflect.DeepEqual(l.entries, []logEntry{{1, 1, 1, v3Write, 0}, {2, 2, 1, otherEntry, 0}}) {
 		t.Errorf("got %v, %v", l.entries, err)
 	}
-	l.entries = append(l.entries, logEntry{2, 4, 1, true, 0})
+	l.entries = append(l.entries, logEntry{2, 4, 1, v3Write, 0})
 	if err := l.dropReplaced(0); err == nil {
 		t.Error("a gap is accepted")
 	}
@@ -128,14 +128,15 @@ func TestDamageInLastFile(t *testing.T) {
 
 // Each entry that is wrongly counted hides one write that the log has lost.
 func TestRequestsOfAPI2(t *testing.T) {
-	for request, want := range map[string]bool{
-		"\x12\x03PUT\x1a\x17/0/members/2/attributes\x22\x02{}": false,
-		"\x12\x03PUT\x1a\x0a/0/version\x22\x053.5.0":           false,
-		"\x12\x04QGET\x1a\x00\x22\x00":                         false,
-		"\x12\x04SYNC\x1a\x00\x22\x00":                         false,
-		"\x12\x03PUT\x1a\x06/1/0/k\x22\x01v":                   true,
+	for request, want := range map[string]entryKind{
+		"\x12\x03PUT\x1a\x17/0/members/2/attributes\x22\x02{}": otherEntry,
+		"\x12\x03PUT\x1a\x0a/0/version\x22\x053.5.0":           otherEntry,
+		"\x12\x04QGET\x1a\x00\x22\x00":                         otherEntry,
+		"\x12\x04SYNC\x1a\x00\x22\x00":                         otherEntry,
+		"\x12\x03PUT\x1a\x06/1/0/k\x22\x01v":                   v2Write,
+		"\x12\x06DELETE\x1a\x06/1/0/k\x22\x00":                 v2Write,
 	} {
-		if got := mayRaiseRevision([]byte("\x08\x01" + request)); got != want {
+		if got := classifyEntry([]byte("\x08\x01" + request)); got != want {
 			t.Errorf("%q: got %v, want %v", request, got, want)
 		}
 	}
@@ -173,7 +174,7 @@ func TestMissedPuts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			entries = append(entries, logEntry{index: uint64(i + 1), mayWrite: mayRaiseRevision(data), putKey: sumPutKey(data)})
+			entries = append(entries, logEntry{index: uint64(i + 1), kind: classifyEntry(data), putKey: sumPutKey(data)})
 		}
 		db := &Outline{Applied: c.applied}
 		if c.last != "" {

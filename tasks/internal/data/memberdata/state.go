@@ -41,17 +41,20 @@ type Observation struct {
 	// Immovable is why data or log cannot be renamed, and what to do; "" if they can.
 	Immovable string `json:"immovable,omitempty"`
 
-	LossConfirmed bool     `json:"loss_confirmed,omitempty"` // of later writes, according to the run journal
-	RestoredFrom  string   `json:"restored_from,omitempty"`  // the checksum at the end of the snapshot
-	Whole         bool     `json:"whole,omitempty"`          // the database was read, and can be restored
-	KeysHash      string   `json:"keys_hash,omitempty"`      // of the present keys in the database
-	KeysSum       uint32   `json:"keys_sum,omitempty"`       // the same for a comparison with etcd.SumKeys
-	Auth          bool     `json:"auth,omitempty"`           // clients have to log in
-	LastWrite     uint64   `json:"last_write,omitempty"`     // the last index of the log that may have raised the revision
-	WriteTerm     uint64   `json:"write_term,omitempty"`     // the term of that entry
-	Members       []string `json:"members,omitempty"`        // the IDs in the database
-	Learners      []string `json:"learners,omitempty"`       // those without a vote
-	Gone          []string `json:"gone,omitempty"`           // the IDs of removed members
+	RestoredFrom string   `json:"restored_from,omitempty"` // the checksum at the end of the snapshot
+	Whole        bool     `json:"whole,omitempty"`         // the database was read, and can be restored
+	KeysHash     string   `json:"keys_hash,omitempty"`     // of the present keys in the database
+	KeysSum      uint32   `json:"keys_sum,omitempty"`      // the same for a comparison with etcd.SumKeys
+	Auth         bool     `json:"auth,omitempty"`          // clients have to log in
+	LastWrite    uint64   `json:"last_write,omitempty"`    // the last index of the log that may have raised the revision
+	WriteTerm    uint64   `json:"write_term,omitempty"`    // the term of that entry
+	Members      []string `json:"members,omitempty"`       // the IDs in the database
+	Learners     []string `json:"learners,omitempty"`      // those without a vote
+	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
+
+	// The indexes of the last entries of the log that change data without a revision; 0 if it has none.
+	LastAuthChange uint64 `json:"last_auth_change,omitempty"`
+	LastV2Write    uint64 `json:"last_v2_write,omitempty"`
 
 	hasCrashed bool // the process that read a part
 
@@ -120,6 +123,8 @@ type Outline struct {
 	LastPut  *examine.Write  `json:"last_put,omitempty"` // nil if it has no key
 	HasAlarm bool            `json:"has_alarm,omitempty"`
 	skips    []world.Skip
+	// Ahead is Observation.Ahead for a database that etcd has locked; nil if the log was not read.
+	Ahead *int64 `json:"ahead,omitempty"`
 	// KeysHash is Observation.KeysHash for a small database that etcd has locked. It is reliable only without a quorum.
 	KeysHash string `json:"keys_hash,omitempty"`
 }

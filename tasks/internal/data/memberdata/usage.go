@@ -1,6 +1,6 @@
 package memberdata
 
-import "github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
+import "github.com/etcdplay/etcdplay/engine/world"
 
 // Usage is what a member's data shows of its use since it was created.
 type Usage struct {
@@ -16,5 +16,5 @@ type Usage struct {
 	// ClientURLs are those that any member has published. A member does that after each start, before it serves.
 	ClientURLs []string `json:"client_urls,omitempty"`
 
-	End oldcluster.Position `json:"end"` // of the entries that were counted
+	End world.WALEnd `json:"end"` // of the entries that were counted, without their cluster
 }

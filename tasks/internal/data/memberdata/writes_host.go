@@ -3,7 +3,6 @@
 package memberdata
 
 import (
-	"bytes"
 	"hash/crc32"
 	"slices"
 
@@ -17,25 +16,40 @@ import (
 // Fields of InternalRaftRequest.
 const putField, txnField = 4, 6
 
-// mayRaiseRevision reports whether an entry of the log may raise the revision.
-func mayRaiseRevision(data []byte) bool {
+// entryKind is what an entry of the log may change for clients.
+type entryKind uint8
+
+const (
+	otherEntry entryKind = iota
+	v3Write              // it may raise the revision
+	v2Write
+	authChange // of users, roles, or whether clients have to log in
+)
+
+func classifyEntry(data []byte) entryKind {
 	if len(data) == 0 {
-		return false // the first entry of a new leader
+		return otherEntry // the first entry of a new leader
 	}
 	// A put or a transaction can be large, and need not be decoded.
 	if number, kind, _ := protowire.ConsumeTag(data); kind == protowire.BytesType && (number == putField || number == txnField) {
-		return true
+		return v3Write
 	}
-	// Up to 3.5, etcd uses API 2 for its own state, below /0, and for its checks of health.
-	const methodField, pathField = 2, 3
-	if method := string(dbcheck.FieldOf(data, methodField)); method == "QGET" || method == "SYNC" || bytes.HasPrefix(dbcheck.FieldOf(data, pathField), []byte("/0/")) {
-		return false
+	const methodField = 2
+	switch method := string(dbcheck.FieldOf(data, methodField)); {
+	case isInternalV2Request(data):
+		return otherEntry
+	case method == "PUT", method == "POST", method == "DELETE":
+		return v2Write
 	}
 	var r etcdserverpb.InternalRaftRequest
-	if proto.Unmarshal(data, &r) != nil {
-		return true // a write of API 2 or of a later etcd
+	isUnknown := proto.Unmarshal(data, &r) != nil // a later etcd has written it
+	switch {
+	case isUnknown, r.Put != nil, r.DeleteRange != nil, r.Txn != nil, r.LeaseRevoke != nil:
+		return v3Write
+	case changesAuth(&r):
+		return authChange
 	}
-	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseRevoke != nil
+	return otherEntry
 }
 
 // sumPutKey returns the checksum of the key if an entry of the log is a put; else 0.
@@ -54,7 +68,7 @@ func countMissedPuts(entries []logEntry, db *Outline) (missed int64) {
 		switch {
 		case db.LastPut != nil && e.putKey == crc32.ChecksumIEEE(db.LastPut.Key): // its index may be saved later than its keys
 			return missed
-		case !e.mayWrite || e.index > db.Applied:
+		case e.kind != v3Write || e.index > db.Applied:
 		case e.putKey == 0:
 			return missed
 		default:
@@ -64,13 +78,7 @@ func countMissedPuts(entries []logEntry, db *Outline) (missed int64) {
 	return missed
 }
 
-// changesAuth reports whether an entry of the WAL changes users, roles or whether clients have to log in. That raises
-// no revision.
-func changesAuth(data []byte) bool {
-	var r etcdserverpb.InternalRaftRequest
-	if proto.Unmarshal(data, &r) != nil {
-		return false
-	}
+func changesAuth(r *etcdserverpb.InternalRaftRequest) bool {
 	switches := r.AuthEnable != nil || r.AuthDisable != nil
 	changesUser := r.AuthUserAdd != nil || r.AuthUserDelete != nil || r.AuthUserChangePassword != nil ||
 		r.AuthUserGrantRole != nil || r.AuthUserRevokeRole != nil

@@ -8,193 +8,81 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/gocty"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
-// A confirmation covers what clients write until the process that got it ends. A later process compares each WAL with
-// the last reading of that time, so it also finds the writes of members that have served and are stopped again.
-
-// Position is the place of an entry in a WAL.
-type Position struct {
-	Term  uint64 `json:"term"`
-	Index uint64 `json:"index"`
-}
-
-// IsAfter orders positions as raft does.
-func (p Position) IsAfter(other Position) bool {
-	return p.Term > other.Term || (p.Term == other.Term && p.Index > other.Index)
-}
-
-// WritesRequest is the request of the verb data-dir-later-writes, which answers with a number.
+// WritesRequest is the request of the verb data-dir-later-writes.
 type WritesRequest struct {
-	WALDir string              `json:"wal_dir"`
-	After  map[string]Position `json:"after"` // by cluster ID; all writes of any other cluster count
-	// Within is how long ago the confirmation ended. A WAL that is older has no later writes. Unlike a time of day,
-	// this does not need the clocks of two machines to agree.
+	WALDir string      `json:"wal_dir"`
+	After  world.Cover `json:"after"`
+	// Within is the age above which a WAL has no later writes. Unlike a time of day, this does not need the clocks of two
+	// machines to agree.
 	Within time.Duration `json:"within_ns"`
 }
 
-// Consent is what the last confirmation of an interrupted run covers.
-type Consent struct {
-	until  time.Time
-	ends   map[string]Position // of the longest WAL that was read until then, by cluster ID
-	unread error               // of the run journal
-
-	// isOutgrown says that the operator has confirmed a number, and that the same process then found further writes.
-	isOutgrown bool
+// LaterWrites is its answer.
+type LaterWrites struct {
+	Count int64        `json:"count"` // at most
+	End   world.WALEnd `json:"end"`   // zero if the WAL was not read
 }
 
-// ReadConsent returns nil if the operator has yet to confirm the loss, or has confirmed it in this process.
-func ReadConsent(l engine.Look) *Consent {
-	if l.StateDir == "" || l.RunID == "" {
-		return nil
-	}
-	r, err := runs.OpenRun(l.StateDir, l.RunID)
-	switch {
-	case errors.Is(err, runs.ErrInput): // the run has not begun
-		return nil
-	case err != nil:
-		return &Consent{until: l.Began, unread: err}
-	}
-	return findConsent(r, !l.Began.IsZero())
-}
-
-// findConsent is ReadConsent for a record. isRunning says that its last process is this one.
-func findConsent(r *runs.Record, isRunning bool) *Consent {
-	answer := findLastAnswer(r)
-	if !answer.Yes {
-		return nil
-	}
-	begun := lists.Count(r.Processes, func(p runs.Process) bool { return !p.At.After(answer.At) })
-	begun = max(begun, 1) // the clock may have been set back
-	if isRunning && begun == len(r.Processes) {
-		return nil
-	}
-	ended := r.Processes[begun-1].Ended
-	ends, _ := findEnds(r, ended)
-	counted, countedAt := findEnds(r, answer.At)
-	if countedAnswer.MatchString(answer.Answer) && hasGrown(counted, ends) {
-		return &Consent{until: countedAt, ends: counted, isOutgrown: true}
-	}
-	return &Consent{until: ended, ends: ends}
-}
-
-// countedAnswer matches the confirmations that cover only the writes that were counted before the question.
-var countedAnswer = lazyregexp.New(`^(lose \d+ revisions|use the salvaged data)`)
-
-// findEnds returns the end of the longest WAL of each cluster that a run had read by a time, and when it last read one.
-func findEnds(r *runs.Record, until time.Time) (ends map[string]Position, last time.Time) {
-	ends = map[string]Position{}
-	for _, t := range r.History {
-		cluster, end, hasReadWAL := findEnd(t.Results)
-		if !hasReadWAL || t.At.After(until) {
-			continue
-		}
-		last = t.At
-		if end.IsAfter(ends[cluster]) {
-			ends[cluster] = end
-		}
-	}
-	return ends, last
-}
-
-func hasGrown(before, after map[string]Position) bool {
-	for cluster, end := range before {
-		if after[cluster].IsAfter(end) {
-			return true
-		}
-	}
-	return false
-}
-
-// findLastAnswer returns the last answer that has accepted a loss; zero if there is none.
-func findLastAnswer(r *runs.Record) runs.Answer {
-	for _, a := range slices.Backward(r.Answers) {
-		if acceptsLoss(a) {
-			return a
-		}
-	}
-	return runs.Answer{}
-}
-
-// HasConfirmedLaterWrites reports whether the run's last confirmation is the one that FindLaterWrites asks for.
-func HasConfirmedLaterWrites(l engine.Look) bool {
-	if l.StateDir == "" || l.RunID == "" {
-		return false
-	}
-	r, err := runs.OpenRun(l.StateDir, l.RunID)
-	if err != nil { // ReadConsent reports a run journal that cannot be read
-		return false
-	}
-	since, hasPrefix := strings.CutPrefix(findLastAnswer(r).Answer, runs.LaterWritesPrefix)
-	_, err = time.Parse(time.RFC3339, since)
-	return hasPrefix && err == nil
-}
-
-// preliminaries begin the confirmations that come before the one about lost writes. Any other answer counts, since a
-// site's playbook may have a text of its own.
-var preliminaries = []string{"use backup ", "use revision ", "replace cluster ", "restore with http", v2data.Confirmation, accounts.CloseText, accounts.OpenText}
-
-func acceptsLoss(a runs.Answer) bool {
-	return a.Yes && !slices.ContainsFunc(preliminaries, func(text string) bool { return strings.HasPrefix(a.Answer, text) })
-}
-
-// findEnd returns the end of the WAL from the results of a task that has read one.
-func findEnd(results cty.Value) (cluster string, end Position, ok bool) {
-	if results == cty.NilVal || results.IsNull() || !results.Type().IsObjectType() {
-		return "", end, false
-	}
-	plain, _ := results.UnmarkDeep()
-	read := func(name string, into any) bool {
-		return plain.Type().HasAttribute(name) && gocty.FromCtyValue(plain.GetAttr(name), into) == nil
-	}
-	ok = read("cluster_id", &cluster) && read("term", &end.Term) && read("index", &end.Index)
-	return cluster, end, ok
-}
-
-// hostWrites is the number of later writes on a host, or why it is not known.
+// hostWrites is the later writes on a host, or why they are not known.
 type hostWrites struct {
-	host  string
-	count int
-	err   error
+	LaterWrites
+	host string
+	err  error
 }
 
-// FindLaterWrites returns the writes on these hosts that the confirmation does not cover.
-func (c *Consent) FindLaterWrites(ctx context.Context, l engine.Look, hosts []string) engine.Loss {
-	if c.unread != nil {
-		return c.describe([]hostWrites{{host: "this machine", err: c.unread}}, l.RunID)
+// coveredAt is when a host had no writes beyond the consent that has ended at until. An older WAL need not be read again.
+type coveredAt struct{ until, at time.Time }
+
+// FindLaterWrites returns the writes on these hosts that l.Consent does not cover. It compares each WAL with the end that
+// the operator was asked about, so it also finds the writes of members that have served and are stopped again.
+func FindLaterWrites(ctx context.Context, l engine.Look, hosts []string) engine.Loss {
+	c := l.Consent
+	if c == nil {
+		return engine.Loss{}
+	}
+	if c.IsOfThisProcess {
+		hosts = lists.Filter(hosts, func(host string) bool { return slices.Contains(c.Counted, host) })
 	}
 	found := lists.MapParallel(hosts, func(host string) hostWrites {
-		count, err := askHost[int](ctx, l, host, "data-dir-later-writes", func(dirs rawformat.Dirs) any {
-			return WritesRequest{WALDir: dirs.WAL, After: c.ends, Within: time.Since(c.until)}
+		since, asked := c.CoversFilesBefore, time.Now()
+		if earlier, ok := memo.Get[coveredAt](l.Kept, host); ok && earlier.until.Equal(c.Until) {
+			since = earlier.at
+		}
+		later, err := askHost[LaterWrites](ctx, l, host, "data-dir-later-writes", func(dirs rawformat.Dirs) any {
+			return WritesRequest{WALDir: dirs.WAL, After: c.Cover, Within: time.Since(since)}
 		})
-		return hostWrites{host, count, err}
+		if err == nil && later.Count == 0 {
+			memo.Put(l.Kept, host, coveredAt{until: c.Until, at: asked})
+		}
+		return hostWrites{later, host, err}
 	})
-	return c.describe(found, l.RunID)
+	return describeLaterWrites(*c, found, l.RunID)
 }
 
-func (c *Consent) describe(found []hostWrites, run string) engine.Loss {
-	var most int
+func describeLaterWrites(c engine.Consent, found []hostWrites, run string) engine.Loss {
+	var most int64
 	var unread []string
+	covers := world.Cover{WALs: slices.Clone(c.WALs)}
 	for _, h := range found {
-		most = max(most, h.count)
+		most = max(most, h.Count)
+		if h.End.IsAfter(covers.EndOf(h.End.ClusterID)) {
+			covers.WALs = append(covers.WALs, h.End)
+		}
 		if h.err != nil && !errors.Is(h.err, conn.ErrUnreachable) { // Q12 refuses the task while a host is unreachable
 			unread = append(unread, h.host+": "+prose.OneLine(h.err.Error()))
 		}
 	}
-	what, detail := "up to "+prose.Count(most, "write"), "The members have accepted writes that the earlier confirmation does not cover."
+	what, detail := "up to "+prose.Count(int(most), "write"), "The members have accepted writes that the earlier confirmation does not cover. Any further ones are lost too, until the members are stopped."
 	switch {
 	case len(unread) > 0:
 		what, detail = "any writes", fmt.Sprintf("These writes cannot be counted (%s).", strings.Join(unread, "; "))
@@ -202,13 +90,14 @@ func (c *Consent) describe(found []hostWrites, run string) engine.Loss {
 		return engine.Loss{}
 	}
 	since := " since the run was interrupted"
-	if c.isOutgrown {
+	if c.IsCounted() {
 		since = " since the loss was counted"
 	}
 	return engine.Loss{
 		What:   what + since,
 		Detail: detail + " To keep them, close the run with " + advice.Inline("abort", run) + ".",
 		// The text has no number, which would be out of date before a script could repeat it.
-		Typed: runs.LaterWritesPrefix + c.until.UTC().Format(time.RFC3339),
+		Typed:  "lose the writes since " + c.Until.UTC().Format(time.RFC3339),
+		Covers: &covers,
 	}
 }

@@ -1,7 +1,7 @@
 // Package oldcluster finds what an operator may not know of a cluster that a run is about to replace: the members that
 // the inventory omits, and the writes that came after the confirmation.
 //
-// It knows the run journal, and what hosts report of their data. It must not know how that data is read or replaced.
+// It knows what hosts report of their data. It must not know how that data is read or replaced.
 // Begin reading at FindOmitted and FindLaterWrites.
 package oldcluster
 

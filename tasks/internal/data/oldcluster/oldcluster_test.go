@@ -7,11 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -69,34 +66,18 @@ func TestJudgeOmitted(t *testing.T) {
 	}
 }
 
-func TestConsent(t *testing.T) {
-	at := func(second int64) time.Time { return time.Unix(second, 0) }
-	reading := func(second, index int64) runs.RecordedTask {
-		results := map[string]cty.Value{"cluster_id": cty.StringVal("1"), "term": cty.NumberIntVal(2), "index": cty.NumberIntVal(index)}
-		return runs.RecordedTask{At: at(second), Results: cty.ObjectVal(results)}
+func TestLaterWritesAreAskedAboutOnce(t *testing.T) {
+	end := func(index uint64) world.WALEnd { return world.WALEnd{ClusterID: "1", Term: 2, Index: index} }
+	consent := engine.Consent{WALs: []world.WALEnd{end(7)}, Until: time.Unix(19, 0)}
+	if got := describeLaterWrites(consent, []hostWrites{{host: "a", End: end(9)}}, "run"); got != (engine.Loss{}) {
+		t.Errorf("got %+v for entries that are no writes", got)
 	}
-	r := &runs.Record{
-		Processes: []runs.Process{{At: at(10), Ended: at(19)}, {At: at(20), Ended: at(29)}},
-		History:   []runs.RecordedTask{{}, reading(11, 7), reading(12, 5), reading(25, 9)},
-		Answers:   []runs.Answer{{Answer: "use backup b", Yes: true, At: at(13)}, {Answer: "no", At: at(14)}},
+	loss := describeLaterWrites(consent, []hostWrites{{host: "a", Count: 2, End: end(9)}, {host: "b"}}, "run")
+	if got := loss.Covers.EndOf("1"); got != end(9) || loss.Covers.IsCounted() {
+		t.Errorf("the next answer covers %+v, want all up to index 9, and until its process ends", loss.Covers)
 	}
-	if got := findConsent(r, true); got != nil {
-		t.Errorf("got %+v before the loss was confirmed", got)
-	}
-	r.Answers = append(r.Answers, runs.Answer{Answer: "replace the living cluster", Yes: true, At: at(15)})
-	first := findConsent(r, true)
-	if got := first.ends["1"].Index; got != 7 {
-		t.Errorf("got index %d, want 7: the reading of the second process was not confirmed", got)
-	}
-	loss := first.describe([]hostWrites{{host: "a", err: errors.New("damaged")}}, "run")
+	loss = describeLaterWrites(consent, []hostWrites{{host: "a", err: errors.New("damaged")}}, "run")
 	if want := "lose the writes since 1970-01-01T00:00:19Z"; loss.Typed != want {
 		t.Errorf("got %q for a WAL that cannot be read, want %q", loss.Typed, want)
-	}
-	r.Answers = append(r.Answers, runs.Answer{Answer: loss.Typed, Yes: true, At: at(21)})
-	if got := findConsent(r, true); got != nil {
-		t.Errorf("got %+v in the process that has asked", got)
-	}
-	if got := findConsent(r, false); !got.until.Equal(at(29)) || got.ends["1"].Index != 9 {
-		t.Errorf("got %+v after a second interruption, want second 29 and index 9", got)
 	}
 }

@@ -1,6 +1,7 @@
 // Package sources is the one account of where a cluster's data is, as plain data: which history each source belongs
-// to, how far it reaches, and what it lacks. Whoever chooses a source or counts a loss asks a List. The package must not
-// know how sources are found or read. Begin reading at Compare, then List.Pick and List.Choose.
+// to, how far it reaches, and what it lacks. Whoever chooses a source asks a List, and whoever counts a loss asks a
+// Replacement. The package must not know how sources are found or read. Begin reading at Compare, then List.Pick,
+// List.Choose and Replacement.CountLoss.
 package sources
 
 import (
@@ -41,6 +42,8 @@ type Source struct {
 	WAL      *WAL   `json:",omitempty"`
 	// Uncommitted is how many of a salvage's last revisions may never have been committed. It counts only without a WAL.
 	Uncommitted int64 `json:",omitempty"`
+	// Files is how far the files of a salvaged member reach. A salvage that has met damage ends earlier.
+	Files Progress `json:",omitzero"`
 
 	Playbook string
 	Vars     []string // that choose exactly this source, each NAME=VALUE

@@ -28,15 +28,16 @@ func Refuse(code, format string, args ...any) error {
 
 // Contents describes a snapshot.
 type Contents struct {
-	Size      int64    `json:"size"`       // of the file in bytes; of a packed one, after unpacking
-	SHA256    string   `json:"sha256"`     // of the file as it is
-	Sum       string   `json:"sum"`        // the checksum at the end of the file; "" if it has none
-	Hash      string   `json:"hash"`       // crc32 over all buckets, as etcdutl prints it
-	Revision  int64    `json:"revision"`   // the last one
-	TotalKeys int64    `json:"total_keys"` // without deleted keys
-	Version   string   `json:"version"`    // of the storage; "" before etcd 3.6
-	Alarms    []string `json:"alarms"`     // such as NOSPACE
-	Auth      bool     `json:"auth"`       // clients have to log in
+	Size      int64    `json:"size"`              // of the file in bytes; of a packed one, after unpacking
+	SHA256    string   `json:"sha256"`            // of the file as it is
+	Sum       string   `json:"sum"`               // the checksum at the end of the file; "" if it has none
+	Hash      string   `json:"hash"`              // crc32 over all buckets, as etcdutl prints it
+	Revision  int64    `json:"revision"`          // the last one
+	Applied   uint64   `json:"applied,omitempty"` // the last raft index that it includes
+	TotalKeys int64    `json:"total_keys"`        // without deleted keys
+	Version   string   `json:"version"`           // of the storage; "" before etcd 3.6
+	Alarms    []string `json:"alarms"`            // such as NOSPACE
+	Auth      bool     `json:"auth"`              // clients have to log in
 	Users     int64    `json:"users"`
 	Leases    int64    `json:"leases"`
 

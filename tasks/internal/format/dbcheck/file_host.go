@@ -96,7 +96,7 @@ func (c *Contents) readKeys(file, path string) error {
 		}
 	})
 	c.Hash, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), int64(len(present))
-	c.Revision, c.Warnings = report.Last, report.Warnings
+	c.Revision, c.Applied, c.Warnings = report.Last, report.Applied, report.Warnings
 	c.MissingRevisions = report.Missing.Count
 	for _, m := range report.Members {
 		c.Members = append(c.Members, m.ID)

@@ -1,41 +1,12 @@
 package backup
 
 import (
-	"cmp"
-	"context"
-	"errors"
-	"fmt"
 	"slices"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/memberdata"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
-
-// leftData is what a host has of a cluster without a quorum.
-type leftData struct {
-	memberdata.Observation
-	host string
-	err  error
-}
-
-// readLeft reads only the ends of the data. Unlike etcd_data_dir, it shows the revision of a locked database.
-func readLeft(ctx context.Context, l engine.Look, hosts []string) ([]leftData, error) {
-	all := lists.MapParallel(hosts, func(host string) leftData {
-		data, err := memberdata.ReadMember(ctx, l, host)
-		if err != nil {
-			err = fmt.Errorf("reading the data on %s: %w", host, err)
-		}
-		return leftData{data, host, err}
-	})
-	return all, errors.Join(lists.Map(all, func(d leftData) error { return d.err })...)
-}
-
-// compareWALs orders as raft does. A longer WAL of an earlier term has entries that were never committed.
-func compareWALs(a, b leftData) int {
-	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
-}
 
 // bestMember is the member whose data loses least. The zero value means that there is none.
 type bestMember struct {
@@ -44,47 +15,54 @@ type bestMember struct {
 	isStopped, answers bool
 }
 
-// chooseMember takes the most recent WAL beside a usable database. A database without a WAL wins only if that WAL
+// chooseMember takes the most recent WAL that can be applied to its database. Any other database wins only if that WAL
 // cannot lead to its revision.
-func (a bestSourceArgs) chooseMember(all []leftData, members int) (best bestMember) {
-	usable := lists.Filter(all, func(d leftData) bool { return d.Outline != nil && (d.Locked || slices.Contains(a.Usable, d.host)) })
-	if withWAL := lists.Filter(usable, hasWAL); len(withWAL) > 0 {
-		best = a.chooseByWAL(withWAL, lists.Filter(all, hasWAL), members)
+func (a bestSourceArgs) chooseMember(all []sources.Copy, members int) (best bestMember) {
+	usable := lists.Filter(all, func(c sources.Copy) bool { return c.IsUsable })
+	if replayable := lists.Filter(usable, canReplay); len(replayable) > 0 {
+		best = a.chooseByWAL(replayable, lists.Filter(all, sources.Copy.HasWAL), members)
 	}
-	for _, d := range usable {
-		if !d.LogReadable && d.Outline.Revision > best.revision {
-			best = a.describe(d)
+	for _, c := range usable {
+		if !canReplay(c) && c.Revision > best.revision {
+			best = a.describe(c)
 		}
 	}
 	return best
 }
 
-func hasWAL(d leftData) bool { return d.LogReadable }
+func canReplay(c sources.Copy) bool { return c.IsIntact && c.HasWAL() }
 
-func (a bestSourceArgs) chooseByWAL(usable, readable []leftData, members int) bestMember {
-	newest := slices.MaxFunc(usable, compareWALs)
-	equal := lists.Filter(usable, func(d leftData) bool { return compareWALs(d, newest) == 0 })
+func (a bestSourceArgs) chooseByWAL(replayable, readable []sources.Copy, members int) bestMember {
+	newest := replayable[0]
+	isLater := func(c sources.Copy) bool { return c.End.IsAfter(newest.End) }
+	for _, c := range replayable {
+		if isLater(c) {
+			newest = c
+		}
+	}
+	equal := lists.Filter(replayable, func(c sources.Copy) bool { return !newest.End.IsAfter(c.End) })
 	// A snapshot lacks what is only in the WAL, so a running member is taken only if nothing is lost by that.
-	if stopped := lists.Find(equal, func(d leftData) bool { return !d.Locked }); stopped != nil {
+	if stopped := lists.Find(equal, func(c sources.Copy) bool { return !c.IsLocked }); stopped != nil {
 		newest = *stopped
 	}
-	running := lists.Find(equal, func(d leftData) bool { return d.Locked && a.Revision >= d.Outline.Revision })
-	reach := newest.Outline.Revision + max(newest.Ahead, 0)
+	running := lists.Find(equal, func(c sources.Copy) bool { return c.IsLocked && a.Revision >= c.Revision })
+	reach := newest.Revision + max(newest.Pending, 0)
 	if running != nil && a.Revision >= reach {
 		newest = *running
 	}
 	best := a.describe(newest)
+
 	// Otherwise another leader may have replaced the last entries, and a backup may have its writes.
-	hasAllCommitted := len(readable) >= world.Quorum(members) && compareWALs(slices.MaxFunc(readable, compareWALs), newest) == 0
+	hasAllCommitted := len(readable) >= world.Quorum(members) && !slices.ContainsFunc(readable, isLater)
 	if hasAllCommitted {
 		best.revision = max(best.revision, reach)
 	}
 	return best
 }
 
-func (a bestSourceArgs) describe(d leftData) bestMember {
-	best := bestMember{host: d.host, revision: d.Outline.Revision, isStopped: !d.Locked}
-	if d.Locked && a.Revision >= best.revision {
+func (a bestSourceArgs) describe(c sources.Copy) bestMember {
+	best := bestMember{host: c.Host, revision: c.Revision, isStopped: !c.IsLocked}
+	if c.IsLocked && a.Revision >= best.revision {
 		best.answers, best.revision = true, a.Revision
 	}
 	return best

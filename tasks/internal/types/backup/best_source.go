@@ -28,10 +28,10 @@ func bestSourceType() *engine.Type {
 }
 
 type bestSourceArgs struct {
-	ClusterID string   `play:"cluster_id,nosecret" doc:"The ID of the cluster that is replaced, hex." default:"the id in the inventory"`
-	Hosts     []string `play:"hosts,nosecret" doc:"The names of the hosts that may have data of this cluster." default:"none"`
-	Usable    []string `play:"usable,nosecret" doc:"Those whose database is usable, by etcd_data_dir." default:"none"`
-	Revision  int64    `play:"revision" doc:"The highest revision of the members that answer, by etcd_remains." default:"no member answers"`
+	ClusterID string         `play:"cluster_id,nosecret" doc:"The ID of the cluster that is replaced, hex." default:"the id in the inventory"`
+	Copies    []sources.Copy `play:"copies,varies,nosecret" doc:"The result copy of etcd_data_dir on each host that has data of this cluster." default:"no data is left"`
+	Revision  int64          `play:"revision" doc:"The highest revision of the members that answer, by etcd_remains." default:"no member answers"`
+	Lost      []string       `play:"lost,nosecret" doc:"The hosts that are lost, for the command that is advised." default:"none"`
 }
 
 type bestSourceResults struct {
@@ -45,24 +45,20 @@ type bestSourceState struct {
 }
 
 func observeBestSource(ctx context.Context, l engine.Look, a bestSourceArgs) (s bestSourceState, err error) {
-	left, err := readLeft(ctx, l, a.Hosts)
-	if err != nil {
-		return s, err
-	}
-	best := a.chooseMember(left, len(l.Cluster.Members))
+	best := a.chooseMember(a.Copies, len(l.Cluster.Members))
 	members := sources.Source{Kind: sources.Members, ClusterID: cmp.Or(a.ClusterID, l.Cluster.ID), End: time.Now(), Revision: best.revision}
 	hasMembers := best.host != ""
 	if hasMembers {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, sourcesTimeout)
+		ctx, cancel = context.WithTimeout(ctx, storesTimeout)
 		defer cancel()
 	}
 	account, unread := readAccount(ctx, l)
-	s.Unread = unread
+	s.Unread = describeUnread(unread)
 	stored := account.Choose(members.ClusterID)
 	switch {
 	case stored == nil && !hasMembers:
-		return s, errors.New(strings.Join(slices.Concat([]string{"no member has a usable database, and no backup was found"}, unread), "; ") +
+		return s, errors.New(strings.Join(slices.Concat([]string{"no member has a usable database, and no backup was found"}, s.Unread), "; ") +
 			". Name a snapshot with --var snapshot=/PATH, or run " + advice.Inline("repair") + ", which also tries to salvage damaged data")
 	case stored != nil && (!hasMembers || account.FindGain(members.ClusterID, members) != nil):
 		s.Snapshot, s.Title = spellSnapshot(account.List, *stored), stored.Title
@@ -71,8 +67,9 @@ func observeBestSource(ctx context.Context, l engine.Look, a bestSourceArgs) (s 
 	case best.answers:
 		s.Title = "a new snapshot of a member that runs"
 	default:
-		return s, fmt.Errorf("%s has the most recent data, but its etcd waits for a quorum, and sends no snapshot. Use the playbook recover-quorum-v3, "+
-			"or stop etcd there and run this again", best.host)
+		recovery := backup.SpellRestore(account.List, sources.Source{Playbook: "recover-quorum-v3"}, a.Lost, false)
+		return s, fmt.Errorf("%s has the most recent data, but its etcd waits for a quorum, and sends no snapshot. Use %s, "+
+			"or stop etcd there and run this again", best.host, advice.Inline(recovery...))
 	}
 	return s, nil
 }
@@ -88,17 +85,6 @@ func spellSnapshot(all sources.List, s sources.Source) string {
 		return sourcename.MomentPrefix + value
 	}
 	return value
-}
-
-// readAccount reads all backup destinations, and says why it could not read some.
-func readAccount(ctx context.Context, l engine.Look) (_ *backup.Account, unread []string) {
-	places := backup.ReadPlaces(ctx, l)
-	for _, c := range places {
-		if c.Err != nil {
-			unread = append(unread, "not compared: "+backup.OneLine(c.Err))
-		}
-	}
-	return backup.NewAccount(places, time.Now()), unread
 }
 
 func reportBestSource(_ bestSourceArgs, s bestSourceState) bestSourceResults {

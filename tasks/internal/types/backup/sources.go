@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/internal/cluster/etcdclient"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
@@ -45,6 +45,13 @@ type sourcesArgs struct {
 	Lost []string `play:"lost,nosecret" doc:"The hosts that are lost, for the command that is advised." default:"none"`
 }
 
+type memberData struct {
+	LogReadable bool   `play:"log_readable"`
+	Revision    int64  `play:"revision"`
+	Applied     uint64 `play:"applied"`
+	KeysHash    string `play:"keys_hash"`
+}
+
 type sourcesResults struct {
 	Remarks     []string `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the source lacks."`
 	CrossesLoss bool     `play:"crosses_loss" doc:"Whether the cluster has lost its data since the source, so that their revisions cannot be compared."`
@@ -53,38 +60,31 @@ type sourcesResults struct {
 }
 
 type sourcesState struct {
-	uncountedWrites
-	Remarks     []string `json:"remarks,omitempty"`
-	Unread      []string `json:"unread,omitempty"` // why destinations were not compared
-	CrossesLoss bool     `json:"crosses_loss,omitempty"`
+	sourcesResults
+	Unread []string // why destinations were not compared
 }
 
-// sourcesTimeout is short, because a restore from a file must not wait for a destination that is lost too.
-const sourcesTimeout = 5 * time.Second
-
-func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (s sourcesState, err error) {
-	if a.ClusterID == "" {
-		a.ClusterID = l.Cluster.ID
-	}
-	listing, cancel := context.WithTimeout(ctx, sourcesTimeout)
-	defer cancel()
-	account, unread := readAccount(listing, l)
-	s.Unread = unread
-	all, members := account.List, a.describeMembers()
-	if a.Serves && len(all.Sources) > 0 {
-		asking, cancel := context.WithTimeout(ctx, sourcesTimeout)
-		defer cancel()
-		for _, m := range etcdclient.Survey(asking, l, l.Cluster.Endpoints).Members {
-			members.Revision = max(members.Revision, m.Revision)
+func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (sourcesState, error) {
+	a.ClusterID = cmp.Or(a.ClusterID, l.Cluster.ID)
+	r := sources.Replacement{ClusterID: a.ClusterID, Serves: a.Serves, Answering: sources.Progress{Revision: a.Surviving}}
+	for _, host := range slices.Sorted(maps.Keys(a.Members)) {
+		m := a.Members[host]
+		c := sources.Copy{Host: host, Revision: m.Revision, Applied: m.Applied, KeysHash: m.KeysHash, IsUsable: m.Revision > 0}
+		if m.LogReadable {
+			c.End.Index = max(m.Applied, 1) // the WAL itself is read next
 		}
-		all = account.Compare(asking, l, backup.Sighting{ClusterID: a.ClusterID, Revision: members.Revision, Time: members.End})
+		r.Copies = append(r.Copies, c)
 	}
-	s.Remarks = a.listRemarks(all, members)
-	chosen := a.describeChosen(all, members)
-	s.CrossesLoss = crossesLoss(all, chosen, members)
-	s.uncountedWrites = a.compareMembers(ctx, l)
-	s.Uncounted = append(s.Uncounted, listOtherHistories(all, cmp.Or(a.ClusterID, chosen.ClusterID), chosen)...)
-	return s, nil
+	readEvidence(ctx, l, &r)
+	members := a.describeMembers()
+	members.Revision = r.Answering.Revision
+	kept := sources.Kept{Source: a.describeChosen(r.Stored, members)}
+	if a.Salvaged != "" {
+		kept.Kind, kept.Name, kept.Uncommitted = sources.Salvage, a.Salvaged, a.Revision-a.Committed
+	}
+	h := r.Compare(kept)
+	results := sourcesResults{Remarks: a.listRemarks(r.Stored, members), CrossesLoss: h.CrossesLoss, Uncounted: h.Doubts, IsDiverged: h.IsDiverged}
+	return sourcesState{results, r.UnreadStores}, nil
 }
 
 func (a sourcesArgs) describeMembers() sources.Source {
@@ -117,7 +117,7 @@ func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (rema
 	if !a.Serves && a.Surviving > 0 {
 		all.Sources = append([]sources.Source{members}, all.Sources...)
 	}
-	if crossesLoss(all, chosen, members) {
+	if members.Revision > 0 && all.CrossesLoss(a.ClusterID, chosen) {
 		count := all.FindLoss(a.ClusterID).DescribeWrites(members.Revision)
 		remarks = append(remarks, "this discards what the cluster has written since its data loss: "+count)
 	}
@@ -138,22 +138,10 @@ func (a sourcesArgs) listRemarks(all sources.List, members sources.Source) (rema
 	return append(remarks, backup.DescribeGain(*gain)+", which you can restore with "+advice.Inline(backup.SpellRestore(all, gain.Source, a.Lost, a.Serves)...))
 }
 
-// crossesLoss reports whether the members have writes of a later history than the chosen source. A file does not say of
-// which history it is.
-func crossesLoss(all sources.List, chosen, members sources.Source) bool {
-	isOfOtherHistory := chosen.Kind != sources.File && all.HistoryOf(chosen) != all.HistoryOf(members)
-	return isOfOtherHistory && members.Revision > 0 && all.FindLoss(members.ClusterID) != nil
-}
-
-func reportSources(_ sourcesArgs, s sourcesState) sourcesResults {
-	return sourcesResults{
-		Remarks: append([]string{}, s.Remarks...), CrossesLoss: s.CrossesLoss,
-		Uncounted: append([]string{}, s.Uncounted...), IsDiverged: s.IsDiverged,
-	}
-}
+func reportSources(_ sourcesArgs, s sourcesState) sourcesResults { return s.sourcesResults }
 
 func planSources(_ engine.Planning, a sourcesArgs, s sourcesState) (engine.Planned, sourcesResults) {
 	planned := engine.Planned{Summary: "whether another source has more writes", Evidence: len(s.Unread) > 0}
-	plans.AddDetails(&planned, "note", s.Unread)
+	plans.AddDetails(&planned, "note", describeUnread(s.Unread))
 	return planned, reportSources(a, s)
 }

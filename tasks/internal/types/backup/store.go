@@ -31,7 +31,7 @@ func Types() []*engine.Type {
 		Done(),
 		Fetch(),
 		recordedType(),
-		sourcesType(), bestSourceType(),
+		sourcesType(), bestSourceType(), restoreLossType(), finalLossType(),
 	}
 }
 

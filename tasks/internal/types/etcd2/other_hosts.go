@@ -88,10 +88,9 @@ func (a forceArgs) findOmitted(ctx context.Context, l engine.Look, live world.Cl
 
 // findLossOfForce finds the writes that the other members have accepted since an interruption. The survivor may lack them.
 func findLossOfForce(ctx context.Context, l engine.Look, a forceArgs, _ *world.World) engine.Loss {
-	consent := oldcluster.ReadConsent(l)
-	if consent == nil || l.Host == nil {
+	if l.Host == nil {
 		return engine.Loss{}
 	}
 	others := lists.Without(l.Cluster.Members, l.Host.Name())
-	return consent.FindLaterWrites(ctx, l, lists.Without(others, a.Lost...))
+	return oldcluster.FindLaterWrites(ctx, l, lists.Without(others, a.Lost...))
 }

@@ -22,7 +22,7 @@ import (
 
 // Types lists the task types of this package.
 func Types() []*engine.Type {
-	return []*engine.Type{Chown(), Directory(), Download(), Move(), Remove(), Stat(), Upload(), Write()}
+	return []*engine.Type{Chown(), Directory(), Download(), Move(), Remove(), Stat(), Upload(), linkType(), Write()}
 }
 
 type pathState = pathstate.State

@@ -182,11 +182,7 @@ func (a moveArgs) findLaterWrites(ctx context.Context, l engine.Look, c world.Cl
 	if a.To != startfile.KeptName(a.From, l.RunID) {
 		return engine.Loss{}
 	}
-	consent := oldcluster.ReadConsent(l)
-	if consent == nil {
-		return engine.Loss{}
-	}
-	loss := consent.FindLaterWrites(ctx, l, []string{l.Host.Name()})
+	loss := oldcluster.FindLaterWrites(ctx, l, []string{l.Host.Name()})
 	// The model lacks a swap whose result was not recorded. The other hosts are asked last, because some may be lost.
 	isSwapped := func(host string) bool { return oldcluster.IsSwappedOn(ctx, l, host) }
 	if loss.Typed == "" || c.Replaced || slices.ContainsFunc(l.Cluster.Members, isSwapped) {

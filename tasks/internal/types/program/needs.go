@@ -36,6 +36,8 @@ type needsArgs struct {
 	Hosts   []etcdclient.Via `play:"hosts,required" doc:"The hosts that are to run members."`
 	Like    []string         `play:"like" default:"none" doc:"The names of hosts that show how etcd is installed in this cluster."`
 	Running []string         `play:"running" default:"none" doc:"The versions that the members run. Empty texts are ignored."`
+
+	Restores bool `play:"restores" default:"false" doc:"Also refuse if several things are missing for a restore, on the hosts or on this machine: certificates, the CA, the password, or the key of the backups."`
 }
 
 type needsResults struct {
@@ -71,6 +73,7 @@ func observeNeeds(ctx context.Context, l engine.Look, a needsArgs) (r needsResul
 	}
 	mayInstall := c.Install != nil && like.otherWay == ""
 	var refused []hostNeeds
+	var uncertified []string
 	for _, h := range all {
 		switch {
 		case h.err != nil:
@@ -84,10 +87,15 @@ func observeNeeds(ctx context.Context, l engine.Look, a needsArgs) (r needsResul
 		}
 		if h.certificates && c.Certificates != nil {
 			r.Certificates = append(r.Certificates, h.name)
+		} else if h.certificates {
+			uncertified = append(uncertified, h.name)
 		}
 	}
 	if refused != nil {
 		r.Refusal = describeRefusal(c, refused, like)
+	}
+	if a.Restores {
+		r.Refusal = listRestoreLacks(c, r, len(all), uncertified)
 	}
 	return r, nil
 }
@@ -231,7 +239,7 @@ func describeRefusal(c engine.Cluster, hosts []hostNeeds, like pattern) string {
 func planNeeds(p engine.Planning, _ needsArgs, r needsResults) (engine.Planned, needsResults) {
 	var parts []string
 	if r.Refusal != "" {
-		parts = append(parts, "etcd is missing, and may not be installed")
+		parts = append(parts, "something is missing that may not be installed")
 	}
 	if len(r.Install) > 0 {
 		parts = append(parts, "etcd is missing on "+prose.List(r.Install))

@@ -17,6 +17,6 @@ import (
 func Types() []*engine.Type {
 	return []*engine.Type{
 		remains.DataDir(), restore.Installed(), save.Member(), remains.Type(), restore.Type(), save.Type(), verify.Status(), remains.Survivor(), swap.Type(), verify.Trial(),
-		undo.PointType(), undo.CheckType(), undo.OldClusterType(), undo.ExportType(), undo.ImportType(), undo.Type(), restore.Access(),
+		undo.PointType(), undo.CheckType(), undo.OldClusterType(), undo.ExportType(), undo.ImportType(), undo.Type(), restore.Access(), swap.LossCheckType(),
 	}
 }

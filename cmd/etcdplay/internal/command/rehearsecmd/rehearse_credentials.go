@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
@@ -22,8 +24,7 @@ import (
 // Its members then demand a password from their first start, also if the real cluster does not.
 func (r *rehearsing) requireCredentials(pb *hcl.Playbook, environ []string) error {
 	o := &r.options
-	sources := operation.ReadSources(pb, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars})
-	hasRealData := r.snapshot != "" || slices.ContainsFunc(slices.Collect(maps.Values(sources)), filepath.IsAbs)
+	hasRealData := r.snapshot != "" || mayReadFile(pb, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars})
 	needsCertificate := o.TLS && !o.OpenHTTP && o.Twin == nil // a twin admits the clients that the real hosts do
 	if !hasRealData {
 		return nil
@@ -38,6 +39,16 @@ func (r *rehearsing) requireCredentials(pb *hcl.Playbook, environ []string) erro
 		r.password = rand.Text()
 	}
 	return nil
+}
+
+// mayReadFile reports whether a playbook may take keys from a file. One that can fetch a backup need not declare its source.
+func mayReadFile(pb *hcl.Playbook, values hcl.Values) bool {
+	inputs, _ := pb.Inputs(nil, values) // the run reports wrong values
+	return slices.ContainsFunc(inputs, func(in engine.Input) bool {
+		v, _ := in.Value.Unmark()
+		isPath := v.Type() == cty.String && v.IsKnown() && !v.IsNull() && filepath.IsAbs(v.AsString())
+		return isPath && (pb.Variable(in.Name).Source != "" || pb.Serves(engine.FetchesBackup))
+	})
 }
 
 // fitCredentials makes a restore use a copy of its snapshot, in dir, that accepts the credentials of the sandbox. The
@@ -76,12 +87,11 @@ func (r *rehearsing) fitCredentials(ctx context.Context, ui *console.Console, pb
 // findRestoredFile returns the file of this machine from which a playbook restores a whole cluster, and the variable
 // that names it; "" if there is none.
 func findRestoredFile(pb *hcl.Playbook, values hcl.Values) (variable, file string) {
-	named := site.ShippedVariable(pb, "snapshot")
-	if pb.Variable(named) == nil { // restore-keys brings back no users
+	if !pb.Serves(engine.RestoresData) { // restore-keys brings back no users
 		return "", ""
 	}
 	sources := operation.ReadSources(pb, values)
-	for _, variable := range []string{named, site.ShippedVariable(pb, "at")} {
+	for _, variable := range slices.Sorted(maps.Keys(sources)) {
 		if filepath.IsAbs(sources[variable]) {
 			return variable, sources[variable]
 		}

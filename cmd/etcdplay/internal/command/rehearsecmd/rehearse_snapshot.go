@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/engine/sourcename"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/export/backup"
 	"github.com/etcdplay/etcdplay/tasks/export/snapshot"
@@ -138,13 +139,13 @@ func (r *rehearsing) findNamedBackup(pb *hcl.Playbook, environ []string) string 
 
 // namesBackup reports whether the value of a variable chooses one of the cluster's backups.
 func namesBackup(pb *hcl.Playbook, in engine.Input) bool {
-	isSource := in.Name == site.ShippedVariable(pb, "snapshot") || in.Name == site.ShippedVariable(pb, "from")
-	return isSource && pb.Serves(engine.FetchesBackup) && isBackup(in.Value)
+	kind := pb.Variable(in.Name).Source
+	return (kind == sourcename.OfSnapshot || kind == sourcename.OfKeys) && isBackup(in.Value)
 }
 
 // namesMoment reports whether the value of a variable chooses a moment of the cluster's continuous backup.
 func namesMoment(pb *hcl.Playbook, in engine.Input) bool {
 	isText := in.Value.Type() == cty.String && in.Value.IsKnown() && !in.Value.IsNull() && !in.Value.IsMarked()
-	isSource := in.Name == site.ShippedVariable(pb, "at") && pb.Serves(engine.FetchesBackup)
+	isSource := pb.Variable(in.Name).Source == sourcename.OfMoment
 	return isSource && isText && backup.IsChoice(keyspace.SpellMoment(in.Value.AsString()))
 }

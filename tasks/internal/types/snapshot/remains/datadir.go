@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/layout"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
@@ -25,7 +25,7 @@ import (
 
 // DataDir reads a member's data directory.
 func DataDir() *engine.Type {
-	return engine.Define(engine.Spec[dataDirArgs, memberdata.Observation, dataDirResults]{
+	return engine.Define(engine.Spec[dataDirArgs, dataDirState, dataDirResults]{
 		Name: "etcd_data_dir",
 		Doc: "Reads a member's data directory: the IDs of member and cluster, the end of its WAL, and the state of its database, " +
 			"whose pages are all checked. Nothing is opened for writing. While etcd is running only the WAL is read, since the database is locked. " +
@@ -94,12 +94,17 @@ type dataDirResults struct {
 	RestoredFrom   string   `play:"restored_from" doc:"The checksum of the snapshot from which etcdplay has restored this data; empty if there is none."`
 	RaisedBy       int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
 	RaisedTo       int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
-	LossConfirmed  bool     `play:"loss_confirmed" doc:"Whether this run was resumed with a confirmation that gives up the writes since its interruption."`
 
 	Skips []world.Skip `play:"skips" doc:"The revisions that this and earlier restores have passed over. They are no writes."`
+	Copy  sources.Copy `play:"copy" doc:"What etcd_best_source, etcd_restore_loss and etcd_final_loss need of the data. Its attributes may change."`
 }
 
-func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h memberdata.Observation, err error) {
+type dataDirState struct {
+	memberdata.Observation
+	Copy sources.Copy `json:"copy"`
+}
+
+func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h dataDirState, err error) {
 	dir, log := l.Cluster.DataDir, plans.ValueOr(a.WALDir, "")
 	if a.Path != nil {
 		dir = *a.Path
@@ -115,22 +120,20 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h member
 		progress.Allow(l, 2*db.Size)                                    // its pages are checked, and its keys are hashed
 	}
 	isMember := strings.HasPrefix(dir, l.Cluster.DataDir+"/member.before-")
-	if h, err = readDataDirOnce(ctx, l, memberdata.Request{DataDir: dir, IsMember: isMember, WALDir: log, SkipPages: a.SkipPages}); err != nil {
+	if h.Observation, err = readDataDirOnce(ctx, l, memberdata.Request{DataDir: dir, IsMember: isMember, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
 	}
 	if h.Whole && !isMember {
 		snapfile.NoteGoodPages(l, memo.StampOf(l.Host.Name(), db))
 	}
 	if dir == l.Cluster.DataDir {
-		oldcluster.NoteMembership(l, memberdata.MembershipOf(&h))
+		oldcluster.NoteMembership(l, memberdata.MembershipOf(&h.Observation))
 	}
-	h.Outline = nil // a run records what it has observed, and must not record a user's key
 	i, err := pathstate.Stat(ctx, l.Host, dir)
 	if err != nil {
 		return h, err
 	}
 	h.Mount = i.Mount
-	h.LossConfirmed = oldcluster.HasConfirmedLaterWrites(l)
 	restored, _, err := provenance.ReadMarker(ctx, l.Host, dir)
 	if err != nil {
 		return h, err
@@ -140,6 +143,8 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h member
 		h.RaisedBy, h.RaisedTo = restored.RevisionBump, restored.Revision
 		h.Skips = lists.AppendNew(h.Skips, world.Skip{From: h.RaisedTo - h.RaisedBy, To: h.RaisedTo}) // the database may be damaged
 	}
+	h.Copy = h.AsCopy(l.Host.Name())
+	h.Outline = nil // a run records what it has observed, and must not record a user's key
 	if h.Immovable, err = layout.WhyImmovable(ctx, l.Host, dir, log); err != nil {
 		return h, err
 	}
@@ -150,23 +155,19 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h member
 	return h, err
 }
 
-func reportDataDir(_ dataDirArgs, h memberdata.Observation) dataDirResults {
-	ids := slices.Concat(h.Members, h.Gone)
-	if h.Member != "" && !slices.Contains(ids, h.Member) {
-		ids = append(ids, h.Member)
-	}
+func reportDataDir(_ dataDirArgs, h dataDirState) dataDirResults {
 	return dataDirResults{
-		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo, LossConfirmed: h.LossConfirmed,
-		Skips:  append([]world.Skip{}, h.Skips...),
+		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo,
+		Skips: append([]world.Skip{}, h.Skips...), Copy: h.Copy,
 		Usable: h.IsUsable(), WhyUnusable: h.WhyUnusable(),
-		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth, LacksRevisions: h.Missing.Count > 0,
+		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: h.ListMemberIDs(), AuthEnabled: h.Auth, LacksRevisions: h.Missing.Count > 0,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,
 		Term: h.Term, Index: h.Index, Commit: h.Commit, Applied: h.Applied, SnapIndex: h.Snap, Revision: h.Revision, Ahead: h.Ahead,
 		Size: h.Size, Version: h.Version, Learner: h.Learner, Removed: h.Removed, Mount: h.Mount, Immovable: h.Immovable, FreeBytes: h.Free,
 	}
 }
 
-func planDataDir(p engine.Planning, a dataDirArgs, h memberdata.Observation) (engine.Planned, dataDirResults) {
+func planDataDir(p engine.Planning, a dataDirArgs, h dataDirState) (engine.Planned, dataDirResults) {
 	dir := plans.ValueOr(a.Path, p.Cluster.DataDir)
 	switch {
 	case p.Unknown["path"]:
@@ -174,7 +175,7 @@ func planDataDir(p engine.Planning, a dataDirArgs, h memberdata.Observation) (en
 	case !p.Observed:
 		return engine.Planned{Summary: fmt.Sprintf("the contents of %q", dir)}, dataDirResults{}
 	}
-	return engine.Planned{Summary: fmt.Sprintf("%q: %s", dir, describeData(h)), Evidence: true}, reportDataDir(a, h)
+	return engine.Planned{Summary: fmt.Sprintf("%q: %s", dir, describeData(h.Observation)), Evidence: true}, reportDataDir(a, h)
 }
 
 // describeData returns the contents of the directory in one line.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldhosts"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
@@ -22,7 +21,6 @@ import (
 type allHosts struct {
 	hosts      []world.HostEvidence
 	restorings []world.Restoring
-	recounted  []recount
 	omitted    world.Verdict
 	err        error
 }
@@ -37,7 +35,6 @@ func readOnce[T any](l engine.Look, read func() T, key ...any) T {
 // readAllHosts reads the hosts in parallel.
 func (a swapArgs) readAllHosts(ctx context.Context, l engine.Look) allHosts {
 	isPlan := l.Began.IsZero()
-	mustRecount := !isPlan && oldcluster.HasConfirmedLaterWrites(l)
 	read := func() (all allHosts) {
 		var markers sync.WaitGroup
 		var markerErr, hostErr error
@@ -46,12 +43,9 @@ func (a swapArgs) readAllHosts(ctx context.Context, l engine.Look) allHosts {
 		markers.Wait()
 		all.omitted = a.judgeOmitted(ctx, l, all.hosts)
 		all.err = cmp.Or(hostErr, markerErr)
-		if all.err == nil && mustRecount {
-			all.recounted, all.err = a.recountOldData(ctx, l)
-		}
 		return all
 	}
-	return readOnce(l, read, a.Restored, a.dataDir(l.Cluster), a.Lost, a.LostMembers, mustRecount)
+	return readOnce(l, read, a.Restored, a.dataDir(l.Cluster), a.Lost, a.LostMembers)
 }
 
 // readRestorings reads from all hosts at once what they were restored from in this run.

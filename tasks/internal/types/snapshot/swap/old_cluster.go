@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -32,16 +33,16 @@ func (a swapArgs) judgeOmitted(ctx context.Context, l engine.Look, hosts []world
 	return oldcluster.FindOmitted(ctx, l, a.listHosts(l.Cluster), world.Cluster{}).Judge(a.LostMembers)
 }
 
-// findLossOfSwap finds the writes since an interruption, and the v2 keys. The first swap gives up those of all hosts.
+// findLossOfSwap finds the writes that the consent does not cover, and the v2 keys. The first swap gives up those of all hosts.
 func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.World) engine.Loss {
 	// A search that has begun before the operator's answer must not be shared after it.
-	consent := oldcluster.ReadConsent(l)
-	return readOnce(l, func() engine.Loss { return a.findLoss(ctx, l, w.Cluster, consent) }, a.Lost, w.Cluster.Replaced, consent != nil)
+	consent := *cmp.Or(l.Consent, &engine.Consent{})
+	return readOnce(l, func() engine.Loss { return a.findLoss(ctx, l, w.Cluster) }, a.Lost, w.Cluster.Replaced, consent.Until.UnixNano())
 }
 
-func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster, consent *oldcluster.Consent) engine.Loss {
-	if consent != nil {
-		if loss := consent.FindLaterWrites(ctx, l, a.listUnswapped(ctx, l)); loss.Typed != "" {
+func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster) engine.Loss {
+	if l.Consent != nil {
+		if loss := oldcluster.FindLaterWrites(ctx, l, listUnswapped(ctx, l, a.listHosts(l.Cluster))); loss.Typed != "" {
 			return loss
 		}
 	}
@@ -51,6 +52,7 @@ func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster, 
 	return v2data.FindLoss(ctx, l, c, a.listHosts(l.Cluster), nil)
 }
 
-func (a swapArgs) listUnswapped(ctx context.Context, l engine.Look) []string {
-	return lists.Filter(a.listHosts(l.Cluster), func(host string) bool { return !oldcluster.IsSwappedOn(ctx, l, host) })
+func listUnswapped(ctx context.Context, l engine.Look, hosts []string) []string {
+	areSwapped := lists.MapParallel(hosts, func(host string) bool { return oldcluster.IsSwappedOn(ctx, l, host) })
+	return lists.Filter(hosts, func(host string) bool { return !areSwapped[slices.Index(hosts, host)] })
 }

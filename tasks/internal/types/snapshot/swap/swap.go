@@ -32,7 +32,7 @@ func Type() *engine.Type {
 			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A WAL outside the " +
 			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
 			"DATA_DIR/member.NAME: then only its directory member is replaced. If the old cluster has v2 keys, the run needs the typed confirmation \"lose the v2 keys\". " +
-			"A resumed run also needs a confirmation for the writes since its interruption. Members that the inventory omits must not answer, nor be enough for a quorum. " +
+			"So do the writes that no earlier confirmation covers, such as those since an interruption. Members that the inventory omits must not answer, nor be enough for a quorum. " +
 			"With on_all, the hosts are read once, and no data is replaced until every host has passed these checks.",
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true, Together: true,
 		Usual: engine.Usual{Seconds: 0.75}, Aside: []string{"aside", "aside_log"},
@@ -57,8 +57,6 @@ type swapResults struct {
 	DataDir  string  `play:"data_dir" doc:"The data directory."`
 	Aside    *string `play:"aside" doc:"The path of the old data; null if there was none."`
 	AsideLog *string `play:"aside_log" doc:"The path of the old WAL; null if there was none, or if it is in the old data."`
-
-	Recounted *[]recount `play:"recounted" doc:"How far the old data had come on each host that still had it, if a resumed run has confirmed the loss of later writes; else null."`
 }
 
 type swapState struct {
@@ -71,7 +69,6 @@ type swapState struct {
 	Ours       bool                 `json:"ours"`  // the data directory has the marker of this run
 	Hosts      []world.HostEvidence `json:"hosts"`
 	Restorings []world.Restoring    `json:"same"` // what each host was restored from
-	Recounted  []recount            `json:"recounted,omitempty"`
 
 	omitted world.Verdict
 	marker  provenance.Marker // of the restored directory
@@ -98,7 +95,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (swapState, err
 	own.Wait()
 	err := cmp.Or(ownErr, all.err)
 	s.Looked, s.Hosts, s.Restorings = err == nil, all.hosts, all.restorings
-	s.Recounted, s.omitted = all.recounted, all.omitted
+	s.omitted = all.omitted
 	return s, err
 }
 
@@ -148,9 +145,6 @@ func (s swapState) isDone() bool { return s.Looked && s.Ours && !s.Restored.Exis
 func (a swapArgs) results(c engine.Cluster, run string, s swapState) swapResults {
 	dir := a.dataDir(c)
 	r := swapResults{DataDir: dir}
-	if len(s.Recounted) > 0 {
-		r.Recounted = &s.Recounted
-	}
 	if s.Aside.Exists || (s.Data.Exists && s.Restored.Exists) {
 		aside := a.dataPlace(dir).aside
 		r.Aside = &aside
@@ -240,7 +234,6 @@ func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (sw
 // settleSwap compares inodes, which a rename keeps.
 func settleSwap(ctx context.Context, l engine.Look, a swapArgs, before swapState) (engine.Settlement, swapResults, error) {
 	now, err := a.observePlaces(ctx, l)
-	now.Recounted = before.Recounted
 	r := a.results(l.Cluster, l.RunID, now)
 	if err != nil {
 		return "", r, err

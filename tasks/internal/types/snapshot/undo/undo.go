@@ -146,12 +146,11 @@ func findLossOfUndo(ctx context.Context, l engine.Look, a undoArgs, w *world.Wor
 }
 
 func (a undoArgs) findLaterWrites(ctx context.Context, l engine.Look) engine.Loss {
-	consent := oldcluster.ReadConsent(l)
-	if consent == nil || !a.EvenIfWritten { // without it, the guard refuses any write
+	if l.Consent == nil || !a.EvenIfWritten { // without it, the guard refuses any write
 		return engine.Loss{}
 	}
 	hosts, _ := readRestoredHosts(ctx, l, a.Run, a.Lost) // no plan has changed these hosts
-	return consent.FindLaterWrites(ctx, l, hosts.names(restoredHost.hasNewData))
+	return oldcluster.FindLaterWrites(ctx, l, hosts.names(restoredHost.hasNewData))
 }
 
 func guardUndo(_ string, _ undoArgs, s undoState, _ *world.World) world.Verdict { return s.verdict }

@@ -14,7 +14,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/survey"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/accounts"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldhosts"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -105,7 +104,7 @@ func observeUndoCheck(ctx context.Context, l engine.Look, a undoCheckArgs) (_ un
 	for _, h := range hosts {
 		r.OldClusterID = cmp.Or(r.OldClusterID, h.point.ClusterID)
 		r.OldToken = cmp.Or(r.OldToken, h.point.Token)
-		if h.usage != nil && h.usage.End.IsAfter(oldcluster.Position{Term: r.Term, Index: r.Index}) {
+		if h.usage != nil && h.usage.End.IsAfter(world.WALEnd{Term: r.Term, Index: r.Index}) {
 			r.ClusterID, r.Term, r.Index = h.owner, h.usage.End.Term, h.usage.End.Index
 		}
 	}

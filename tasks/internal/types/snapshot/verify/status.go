@@ -46,6 +46,7 @@ type statusResults struct {
 	Size         int64    `play:"size" doc:"The size of the whole file in bytes; of a packed one, after unpacking."`
 	Hash         string   `play:"hash" doc:"The hash that etcdutl prints. A restored member has another one."`
 	Revision     int64    `play:"revision" doc:"The last revision in the snapshot."`
+	Applied      uint64   `play:"applied" doc:"The last raft index that the snapshot includes."`
 	TotalKeys    int64    `play:"total_keys" doc:"The number of keys at that revision."`
 	Version      string   `play:"version" doc:"The storage version, such as 3.6.0, or the cluster version if that is higher; empty before etcd 3.6."`
 	Hashed       bool     `play:"hashed" doc:"Whether the file has a checksum."`
@@ -140,7 +141,7 @@ func readStatus(ctx context.Context, l engine.Look, q snapfile.StatusRequest) (r
 
 func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
-		Path: cmp.Or(c.Database, a.Path), SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
+		Path: cmp.Or(c.Database, a.Path), SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, Applied: c.Applied, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
 		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
 		UserNames: append([]string{}, c.UserNames...),

@@ -39,7 +39,9 @@ func checkBases(t *testing.T, h *history) {
 		{"sound data, and the built-in etcd", FromDatabase, func(q *Request) { q.Etcd = "" }},
 		{"outdated database", FromDatabase, func(q *Request) { q.Database = h.backup }},
 		{"no meta pages", FromDatabase, func(q *Request) { zero(t, q.Database, 0, 2*pageSize) }},
-		{"backups", FromSnapshot, func(q *Request) { q.Database, q.Bases = "", []Base{{Path: h.oldBackup, Title: "old"}, {Path: h.backup, Title: "new"}} }},
+		{"backups", FromSnapshot, func(q *Request) {
+			q.Database, q.Bases = "", []Base{{Path: h.oldBackup, Title: "old"}, {Path: h.backup, Title: "new"}}
+		}},
 		{"whole WAL", FromWAL, func(q *Request) { q.Database, q.WAL = "", slices.Insert(q.WAL, 0, h.wal[0]) }},
 		{"damage in an old part of the WAL", FromDatabase, func(q *Request) { zero(t, q.WAL[1], pageSize, pageSize) }},
 	} {

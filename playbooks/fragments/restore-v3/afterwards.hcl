@@ -1,3 +1,4 @@
+# What is left of the old cluster once the new one serves.
 task "etcd_remains" "after" { lost = local.lost }
 
 task "assert" "none_came_back" {
@@ -5,13 +6,18 @@ task "assert" "none_came_back" {
   error_message = "The restored cluster is healthy, but a member of the old cluster has come back on ${join(", ", task.after.answering)}. It cannot join, since the cluster has another ID, but clients connecting there read stale data. Stop it, mask it, and move its data directory away."
 }
 
-# Hosts that were not swapped kept their old data the longest, so they may have had a quorum during an interruption.
+# The old cluster may have accepted writes between the first count and its stop.
 task "etcd_data_dir" "data_set_aside" {
-  on_all     = local.reachable
-  when       = !contains(local.restored[*].name, target.name)
+  on_all     = [for h in local.reachable : h if contains(keys(local.own_data), h.name)]
   path       = local.inside[target.name] ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data
   wal_dir    = local.wal_dirs[target.name] == null ? null : "${local.wal_dirs[target.name]}.before-${run.id}"
-  skip_pages = true
+  skip_pages = task.data[target.name].problem == ""
+}
+
+task "etcd_final_loss" "final_loss" {
+  count    = task.loss.count
+  copies   = [for d in task.data_set_aside : d.copy]
+  revision = local.found.revision
 }
 
 # These checks show only the current state: a resumed run repeats them.

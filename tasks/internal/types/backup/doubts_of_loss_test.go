@@ -27,20 +27,15 @@ func TestUncountedWrites(t *testing.T) {
 		"the overruled one is kept": {other: member("b", 1, 2, 2, 2, 2), salvaged: "b", want: "writes of raft term 3 on a"},
 		"both have committed":       {other: member("b", 4, 2, 2, 2, 2), want: "only a or only b"},
 	} {
-		u := findUncounted([]sources.Source{member("a", 3, 2, 3, 3), c.other}, c.salvaged)
-		got := strings.Join(u.Uncounted, "; ")
+		r := sources.Replacement{WALs: map[string]*sources.WAL{}}
+		for _, m := range []sources.Source{member("a", 3, 2, 3, 3), c.other} {
+			r.Copies = append(r.Copies, sources.Copy{Host: m.Name, Revision: m.Revision, Applied: m.Applied, IsUsable: true})
+			r.WALs[m.Name] = m.WAL
+		}
+		u := r.Compare(sources.Kept{Kind: sources.Salvage, Name: c.salvaged})
+		got := strings.Join(u.Doubts, "; ")
 		if u.IsDiverged != (c.want != "") || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %+v, want %q", name, u, c.want)
-		}
-	}
-}
-
-func TestSalvageWithoutWALMayDisplaceWrites(t *testing.T) {
-	members := []sources.Source{{Name: "a"}, {Name: "b", Revision: 36}}
-	for committed, want := range map[int64]int{26: 1, 36: 0, 66: 0} {
-		a := sourcesArgs{Salvaged: "a", Revision: 66, Committed: committed}
-		if got := a.listDisplaced(members); len(got) != want {
-			t.Errorf("committed up to revision %d: got %q, want %d phrases", committed, got, want)
 		}
 	}
 }
@@ -60,7 +55,7 @@ func TestOtherHistoriesAreUncounted(t *testing.T) {
 		"the data has returned":  {emptied(1).returnData(100), member, ""},
 		"writes in between":      {emptied(50).returnData(100), member, "old or empty data"},
 	} {
-		got := strings.Join(listOtherHistories(c.past.list(), "a", c.chosen), "; ")
+		got := strings.Join(sources.Replacement{ClusterID: "a", Stored: c.past.list()}.Compare(sources.Kept{Source: c.chosen}).Doubts, "; ")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -1,0 +1,40 @@
+package memberdata
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
+)
+
+// ListMemberIDs returns the IDs of all current and former members that the data names.
+func (o *Observation) ListMemberIDs() []string {
+	ids := slices.Concat(o.Members, o.Gone)
+	if o.Member == "" {
+		return ids
+	}
+	return lists.AppendNew(ids, o.Member)
+}
+
+// AsCopy returns what the choice of a source and the count of a loss need. A database that is in use is reliable only
+// while its cluster has no quorum. o must still have its Outline.
+func (o *Observation) AsCopy(host string) sources.Copy {
+	c := sources.Copy{
+		Host: host, KeysHash: o.KeysHash, IsUsable: o.IsUsable(), IsLocked: o.Locked, IsIntact: o.Exists && o.Problem == "",
+		Pending: o.Ahead, LastWrite: o.LastWrite, LastAuthChange: o.LastAuthChange, LastV2Write: o.LastV2Write,
+		MemberID: o.Member, MemberIDs: o.ListMemberIDs(), IsRemoved: o.Removed, RestoredFrom: o.RestoredFrom, Skips: o.Skips,
+	}
+	c.End = world.WALEnd{ClusterID: o.Cluster, Term: o.Term, Index: o.Index}
+	c.IsWALCut = o.Index > 0 && (!o.LogReadable || o.IsLogCut())
+	switch open := o.Outline; {
+	case o.Whole:
+		c.Revision, c.Applied = o.Revision, o.Applied
+	case o.Locked && open != nil:
+		c.Revision, c.Applied, c.KeysHash, c.IsUsable = open.Revision, open.Applied, cmp.Or(c.KeysHash, open.KeysHash), true
+		c.Pending = *cmp.Or(open.Ahead, &c.Pending)
+		c.MemberIDs = lists.AppendNew(c.MemberIDs, lists.Map(open.Members, func(m OutlineMember) string { return m.ID })...)
+	}
+	return c
+}
