@@ -98,8 +98,19 @@ func (k kube) backUpAndDiverge() string {
 // them would go on with what it has, and miss the restore. It has to be told to list again.
 func (k kube) restoreUnderServers() {
 	want := k.backUpAndDiverge()
+	diverged := k.listObjects(1)
+	out := k.replaceUnderServers(want, "restore-v3", "--var", "snapshot=latest", "--var", "even_if_healthy=true")
+	run := regexp.MustCompile(`--var\s+run=([\w-]+)`).FindStringSubmatch(out)
+	if run == nil {
+		k.t.Fatalf("the restore does not say how to undo it:\n%s", out)
+	}
+	k.replaceUnderServers(diverged, "undo-restore", "--var", "run="+run[1])
+}
+
+// replaceUnderServers runs a playbook that replaces the data, and returns its output. No API server is restarted.
+func (k kube) replaceUnderServers(want string, job ...string) string {
 	seen := k.readRevision(1)
-	k.atTerminal("run", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_healthy=true")
+	out, _ := k.atTerminal(append([]string{"run"}, job...)...)
 	k.recordClusterID()
 	if got := k.readRevision(1); got <= seen+1000 {
 		k.t.Errorf("got the revision %d, want one far above %d", got, seen)
@@ -109,6 +120,7 @@ func (k kube) restoreUnderServers() {
 	}
 	k.expectObjects(want, 1, 2, 3)
 	k.expectWhole(1, 2, 3)
+	return out
 }
 
 func (k kube) readHeader(host int) (header struct {
