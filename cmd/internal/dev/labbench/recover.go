@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
+	"time"
 )
 
 // measureRecover continues with the data of the first member, after the other two have lost their WAL. A tenth of the
@@ -49,7 +51,22 @@ func (c *cluster) measureFromBackup(ctx context.Context, s setup) (jobs []job, e
 	if err := c.onAll("systemctl stop etcd-member", ""); err != nil {
 		return nil, err
 	}
-	return c.runAll(ctx, s, t.over(near, s.rounds(3)))
+	t.Watch = func(ctx context.Context, r *round) {
+		var watching sync.WaitGroup
+		watching.Go(func() { r.Outage = watchOutage(ctx) })
+		s.watchMemory(ctx, r)
+		watching.Wait()
+	}
+	return c.runAll(ctx, s, t.over(near, s.rounds(3)), t.over(slow, s.rounds(1)))
+}
+
+// watchOutage returns the seconds until the first member is healthy, which needs a quorum.
+func watchOutage(ctx context.Context) float64 {
+	begun := time.Now()
+	for ctx.Err() == nil && !isHealthy(ctx, 1) {
+		_ = rest(ctx, 100*time.Millisecond) // the loop ends with ctx
+	}
+	return roundSeconds(time.Since(begun))
 }
 
 // prepareOutage forms a cluster with data like that of Kubernetes. The title of the turns is its size.

@@ -29,6 +29,7 @@ type round struct {
 	Bytes   int64   // between the operator and the hosts, in both directions
 	Waited  float64 `json:",omitempty"` // of the seconds, those that a new member has waited: see etcdWait
 	NoSpare float64 `json:",omitempty"` // seconds from the removal of a member until its successor votes and serves
+	Outage  float64 `json:",omitempty"` // seconds until a member of a restored cluster has a quorum
 	Memory  memory  `json:",omitzero"`
 }
 
