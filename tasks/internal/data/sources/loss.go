@@ -34,10 +34,13 @@ type Count struct {
 // Revisions returns how many are lost, at most.
 func (c Count) Revisions() int64 { return max(c.Highest-c.Saved, 0) }
 
-// Recount returns the count after a last reading of the same hosts, when the kept data is known to end at this revision.
+// Recount returns the count after a last reading of the same hosts. kept is the revision of a snapshot that was
+// saved after the first count; else 0.
 func (c Count) Recount(copies []Copy, kept int64) Count {
 	c.Highest = max(c.Highest, findReach(copies, c.Best).Highest)
-	c.Saved = max(c.Saved, findSaved(copies, kept))
+	if kept > 0 {
+		c.Saved = findSaved(copies, kept)
+	}
 	return c
 }
 

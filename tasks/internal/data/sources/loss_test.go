@@ -105,7 +105,7 @@ func TestRecount(t *testing.T) {
 		"writes in the WAL":  {intact("a", 15, func(c *Copy) { c.Pending = 2 }), 7},
 		"a damaged database": {Copy{Pending: -1, LastWrite: 53}, 8},
 	} {
-		if got := first.Recount([]Copy{c.last}, 10).Revisions(); got != c.want {
+		if got := first.Recount([]Copy{c.last}, 0).Revisions(); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
 	}

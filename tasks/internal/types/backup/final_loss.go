@@ -28,7 +28,7 @@ func finalLossType() *engine.Type {
 type finalLossArgs struct {
 	Count    *sources.Count `play:"count,varies" doc:"The result count of etcd_restore_loss." default:"the revisions cannot be counted"`
 	Copies   []sources.Copy `play:"copies,required,varies,nosecret" doc:"The result copy of etcd_data_dir for the old data on each host."`
-	Revision int64          `play:"revision,required" doc:"The last revision in the snapshot."`
+	Revision int64          `play:"revision" doc:"The last revision in a new snapshot, which etcd_restore_loss could not know." default:"as in count"`
 }
 
 type finalLossResults struct {
