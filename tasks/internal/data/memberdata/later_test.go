@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
@@ -28,7 +27,7 @@ func TestCountLaterWrites(t *testing.T) {
 	entry := func(term, index uint64, data []byte) *raftpb.Entry {
 		return &raftpb.Entry{Term: &term, Index: &index, Data: data}
 	}
-	revoke, _ := proto.Marshal(&etcdserverpb.InternalRaftRequest{LeaseRevoke: &etcdserverpb.LeaseRevokeRequest{ID: 1}}) // it is valid
+	revoke, _ := proto.Marshal(&pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: 1}}) // it is valid
 	entries := []*raftpb.Entry{entry(1, 4, put), entry(2, 5, nil), entry(2, 6, put), entry(3, 7, nil), entry(3, 8, revoke)}
 	if err := errors.Join(w.Save(&raftpb.HardState{}, entries), w.Close()); err != nil {
 		t.Fatal(err)
