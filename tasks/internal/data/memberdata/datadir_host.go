@@ -266,7 +266,7 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	highest := int64(1) // revision that the entries can lead to
 	for _, e := range entries {
 		switch e.kind {
-		case v3Write:
+		case v3Write, revocation:
 			h.LastWrite, h.WriteTerm, highest = e.index, e.term, highest+1
 			if e.index > applied {
 				ahead++

@@ -105,7 +105,8 @@ func identify(e *raftpb.Entry) lineage.Entry {
 	id := lineage.Entry{Index: e.GetIndex(), Term: e.GetTerm()}
 	if data := e.GetData(); len(data) > 0 {
 		id.Sum = max(1, crc32.ChecksumIEEE(data))
-		id.IsWrite = e.GetType() == raftpb.EntryNormal && classifyEntry(data) != otherEntry
+		kind := classifyEntry(data)
+		id.IsWrite = e.GetType() == raftpb.EntryNormal && kind != otherEntry && kind != otherWrite
 	}
 	return id
 }

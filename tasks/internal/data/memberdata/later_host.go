@@ -20,8 +20,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
-// CountLaterWrites returns how many writes of clients a member has after a position, at most. It counts as ReadUsage
-// does, and takes each entry that the WAL lacks for a write. etcd may be running.
+// CountLaterWrites returns how many writes of clients a member has after a position, at most. It
+// takes each entry that the WAL lacks for a write. etcd may be running.
 func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRequest) (found oldcluster.LaterWrites, _ error) {
 	segments, err := listSegments(root.Path(q.WALDir))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, wal.ErrFileNotFound) {
@@ -42,11 +42,10 @@ func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRe
 		return found, err
 	}
 	defer w.close()
-	var later Usage
 	var covered world.WALEnd
 	var last uint64 // the index up to which entries are covered or counted
 	skipTo := func(index uint64) {
-		later.Writes += int64(max(index, last) - last)
+		found.Count += int64(max(index, last) - last)
 		last = max(index, last)
 	}
 	err = w.walk(wal.NewDecoder(w.rewind()...), func(r *walpb.Record) error {
@@ -70,15 +69,20 @@ func CountLaterWrites(_ context.Context, root onhost.Root, q oldcluster.WritesRe
 			last = max(last, e.GetIndex())
 			found.End.Term, found.End.Index = e.GetTerm(), e.GetIndex()
 			isLater := e.GetIndex() > covered.Index || e.GetTerm() > covered.Term
-			if isLater && e.GetType() == raftpb.EntryNormal {
-				later.count(e.GetData())
+			if isLater && e.GetType() == raftpb.EntryNormal && isLost(classifyEntry(e.GetData()), q.After) {
+				found.Count++
 			}
 		}
 		return nil
 	})
-	found.Count = later.Writes
-	if q.After.IsCounted() { // the end of a lease makes a revision if it deletes keys
-		found.Count += later.Revocations
-	}
 	return found, err
+}
+
+// isLost reports whether the operator has to be asked about an entry beyond a cover. A number bounds all revisions. Without
+// one, a member that runs again must not raise a question merely because its leases expire.
+func isLost(kind entryKind, cover world.Cover) bool {
+	if kind == revocation {
+		return cover.IsCounted()
+	}
+	return kind != otherEntry
 }

@@ -10,14 +10,12 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/onhost"
@@ -88,37 +86,30 @@ func (u *Usage) decode(w *walReader) error {
 	return nil
 }
 
-// harmlessFields are the fields of InternalRaftRequest that store nothing for a client. Any other field
-// counts as a write, also one that a later etcd version adds.
-var harmlessFields = []protoreflect.Name{
-	"header", "ID", "range", "compaction", "lease_revoke", "lease_checkpoint", "alarm",
-	"authenticate", "auth_status", "auth_user_get", "auth_user_list", "auth_role_get", "auth_role_list",
-	"cluster_version_set", "cluster_member_attr_set", "downgrade_info_set",
-}
-
 // count adds the request of one entry.
 func (u *Usage) count(data []byte) {
 	u.HadLeader = true // a restore writes only changes of the members
+	switch classifyEntry(data) {
+	case otherEntry:
+		u.ClientURLs = lists.AppendNew(u.ClientURLs, findPublishedURLs(data)...)
+	case revocation:
+		u.Revocations++
+	default:
+		u.Writes++
+	}
+}
+
+// findPublishedURLs returns the client URLs that a member publishes with an entry, if it does.
+func findPublishedURLs(data []byte) []string {
 	if isInternalV2Request(data) {
 		const valueField = 4
 		var member struct{ ClientURLs []string }
 		_ = json.Unmarshal(dbcheck.FieldOf(data, valueField), &member) // most such requests publish no member
-		u.ClientURLs = lists.AppendNew(u.ClientURLs, member.ClientURLs...)
-		return
+		return member.ClientURLs
 	}
 	var r etcdserverpb.InternalRaftRequest
-	err := proto.Unmarshal(data, &r)
-	u.ClientURLs = lists.AppendNew(u.ClientURLs, r.GetClusterMemberAttrSet().GetMemberAttributes().GetClientUrls()...)
-	isWrite := err != nil || len(r.ProtoReflect().GetUnknown()) > 0
-	for field := range r.ProtoReflect().Range {
-		isWrite = isWrite || !slices.Contains(harmlessFields, field.Name())
-	}
-	switch {
-	case isWrite:
-		u.Writes++
-	case r.LeaseRevoke != nil:
-		u.Revocations++
-	}
+	_ = proto.Unmarshal(data, &r) // classifyEntry has decoded it
+	return r.GetClusterMemberAttrSet().GetMemberAttributes().GetClientUrls()
 }
 
 // isInternalV2Request reports whether an entry is one of those in which etcd up to 3.5 uses the v2 API for its

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 )
@@ -20,11 +21,22 @@ const putField, txnField = 4, 6
 type entryKind uint8
 
 const (
-	otherEntry entryKind = iota
-	v3Write              // it may raise the revision
+	otherEntry entryKind = iota // it stores nothing for a client
+	v3Write
+	revocation // of a lease, which deletes its keys. etcd revokes an expired lease by itself
 	v2Write
 	authChange // of users, roles, or whether clients have to log in
+	otherWrite // such as a new lease, or a request that a later etcd version adds
 )
+
+func (k entryKind) mayRaiseRevision() bool { return k == v3Write || k == revocation }
+
+// harmlessFields are the fields of InternalRaftRequest that store nothing for a client.
+var harmlessFields = []protoreflect.Name{
+	"header", "ID", "range", "compaction", "lease_checkpoint", "alarm",
+	"authenticate", "auth_status", "auth_user_get", "auth_user_list", "auth_role_get", "auth_role_list",
+	"cluster_version_set", "cluster_member_attr_set", "downgrade_info_set",
+}
 
 func classifyEntry(data []byte) entryKind {
 	if len(data) == 0 {
@@ -44,10 +56,19 @@ func classifyEntry(data []byte) entryKind {
 	var r etcdserverpb.InternalRaftRequest
 	isUnknown := proto.Unmarshal(data, &r) != nil // a later etcd has written it
 	switch {
-	case isUnknown, r.Put != nil, r.DeleteRange != nil, r.Txn != nil, r.LeaseRevoke != nil:
+	case isUnknown, r.Put != nil, r.DeleteRange != nil, r.Txn != nil:
 		return v3Write
+	case r.LeaseRevoke != nil:
+		return revocation
 	case changesAuth(&r):
 		return authChange
+	case len(r.ProtoReflect().GetUnknown()) > 0:
+		return otherWrite
+	}
+	for field := range r.ProtoReflect().Range {
+		if !slices.Contains(harmlessFields, field.Name()) {
+			return otherWrite
+		}
 	}
 	return otherEntry
 }
@@ -68,7 +89,7 @@ func countMissedPuts(entries []logEntry, db *Outline) (missed int64) {
 		switch {
 		case db.LastPut != nil && e.putKey == crc32.ChecksumIEEE(db.LastPut.Key): // its index may be saved later than its keys
 			return missed
-		case e.kind != v3Write || e.index > db.Applied:
+		case !e.kind.mayRaiseRevision() || e.index > db.Applied:
 		case e.putKey == 0:
 			return missed
 		default:
