@@ -1,5 +1,7 @@
 package world
 
+import "cmp"
+
 // Cover is the writes whose loss an answer of the operator accepts. The run journal has it beside that answer.
 type Cover struct {
 	WALs []WALEnd `json:"wals,omitempty" cty:"wals" play:"wals"`
@@ -18,10 +20,13 @@ type WALEnd struct {
 	Index     uint64 `json:"index" cty:"index" play:"index"`
 }
 
-// IsAfter orders the WALs of one cluster as raft does. A longer WAL of an earlier term has entries that were never committed.
-func (e WALEnd) IsAfter(other WALEnd) bool {
-	return e.Term > other.Term || (e.Term == other.Term && e.Index > other.Index)
+// Compare orders the WALs of one cluster as raft does. A longer WAL of an earlier term has entries that were never committed.
+func (e WALEnd) Compare(other WALEnd) int {
+	return cmp.Or(cmp.Compare(e.Term, other.Term), cmp.Compare(e.Index, other.Index))
 }
+
+// IsAfter reports whether e is the more recent one.
+func (e WALEnd) IsAfter(other WALEnd) bool { return e.Compare(other) > 0 }
 
 // EndOf returns the end of the most recent WAL of a cluster. It is zero if none was read, so that no write is covered.
 func (c Cover) EndOf(clusterID string) (end WALEnd) {

@@ -231,7 +231,7 @@ func BestRemains(all []Remains) int {
 // HasLongerLog reports whether the log of r goes further than that of other. Raft elects
 // leaders by this order, so the log that goes furthest has every committed entry.
 func (r Remains) HasLongerLog(other Remains) bool {
-	return r.Term > other.Term || (r.Term == other.Term && r.Index > other.Index)
+	return WALEnd{Term: r.Term, Index: r.Index}.IsAfter(WALEnd{Term: other.Term, Index: other.Index})
 }
 
 // Replacing describes the data directory of one host and what is to replace it.

@@ -199,7 +199,8 @@ func writeTimes(b *strings.Builder, j job) {
 	fmt.Fprintf(b, "| [%s](../../%s/%s) | %s | %.1f s | %.1f s | %.2f × | %s | %s | %s |\n",
 		j.Title, here, j.Script, j.Line, ours, theirs, ours/theirs, describeBytes(j.Etcdplay), describeBytes(j.ByHand), rounds)
 	outage := func(r round) float64 { return r.Outage }
-	if ours, theirs = median(j.Etcdplay, outage), median(j.ByHand, outage); theirs > 0 {
+	ours, theirs = median(j.Etcdplay, outage), median(j.ByHand, outage)
+	if theirs > 0 {
 		fmt.Fprintf(b, "| the same, until the cluster serves | %s | %.1f s | %.1f s | %.2f × | | | %s |\n", j.Line, ours, theirs, ours/theirs, rounds)
 	}
 }

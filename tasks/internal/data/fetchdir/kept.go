@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"filippo.io/age"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/localdisk"
 )
 
 // Keep renames a file to a name with KeptEnding, so that a resume still has it. If the cluster's backups are encrypted and
@@ -28,10 +28,7 @@ func Keep(c engine.Cluster, from, to string) error {
 			return fmt.Errorf("encrypting the copy for a resume: %w", err)
 		}
 	}
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return journal.SyncDir(filepath.Dir(to))
+	return localdisk.RenameDurably(from, to)
 }
 
 func encrypt(from, to string, key age.Identity) error {

@@ -18,6 +18,11 @@ func (o *Observation) ListMemberIDs() []string {
 	return lists.AppendNew(ids, o.Member)
 }
 
+// End returns the last entry that was read in the WAL.
+func (o *Observation) End() world.WALEnd {
+	return world.WALEnd{ClusterID: o.Cluster, Term: o.Term, Index: o.Index}
+}
+
 // AsCopy returns what the choice of a source and the count of a loss need. A database that is in use is reliable only
 // while its cluster has no quorum. o must still have its Outline.
 func (o *Observation) AsCopy(host string) sources.Copy {
@@ -26,7 +31,7 @@ func (o *Observation) AsCopy(host string) sources.Copy {
 		Pending: o.Ahead, LastWrite: o.LastWrite, LastAuthChange: o.LastAuthChange, LastV2Write: o.LastV2Write,
 		MemberID: o.Member, MemberIDs: o.ListMemberIDs(), IsRemoved: o.Removed, RestoredFrom: o.RestoredFrom, Skips: o.Skips,
 	}
-	c.End = world.WALEnd{ClusterID: o.Cluster, Term: o.Term, Index: o.Index}
+	c.End = o.End()
 	c.IsWALCut = o.Index > 0 && (!o.LogReadable || o.IsLogCut())
 	switch open := o.Outline; {
 	case o.Whole:

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/assemble"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/localdisk"
 )
 
 // Report describes a salvaged snapshot.
@@ -112,10 +113,7 @@ func Produce(ctx context.Context, l engine.Look, o Options, reportPath string) (
 	if err := journal.ReplaceFile(reportPath, append(text, '\n')); err != nil { // first, so that no snapshot is without its report
 		return r, err
 	}
-	if err := os.Rename(q.To, o.To); err != nil {
-		return r, err
-	}
-	return r, journal.SyncDir(filepath.Dir(o.To))
+	return r, localdisk.RenameDurably(q.To, o.To)
 }
 
 // assembleHere shows the progress of the process that does the work.

@@ -72,7 +72,8 @@ func (r Replacement) CountLoss(k Kept) Loss {
 	if l.Covers.IsCounted() && !isComparable {
 		l.Answer += " or more"
 	}
-	salvagesAll := k.Caveat != "" && l.Covers.IsCounted() && l.Revisions() == 0 && bounds.explain() == "" && len(l.Changes) == 0
+	keepsAllRevisions := l.Covers.IsCounted() && l.Revisions() == 0 && bounds.explain() == ""
+	salvagesAll := k.Caveat != "" && keepsAllRevisions && len(l.Changes) == 0
 	switch {
 	case salvagesAll: // one confirmation is enough
 		l.Question, l.Answer = k.Caveat, SalvageAnswer

@@ -47,3 +47,11 @@ func WriteDurably(p string, v any) error {
 	}
 	return journal.SyncDir(filepath.Dir(p))
 }
+
+// RenameDurably renames a file, and syncs its new directory to disk.
+func RenameDurably(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return journal.SyncDir(filepath.Dir(to))
+}

@@ -33,14 +33,9 @@ func (a bestSourceArgs) chooseMember(all []sources.Copy, members int) (best best
 func canReplay(c sources.Copy) bool { return c.IsIntact && c.HasWAL() }
 
 func (a bestSourceArgs) chooseByWAL(replayable, readable []sources.Copy, members int) bestMember {
-	newest := replayable[0]
+	newest := slices.MaxFunc(replayable, func(a, b sources.Copy) int { return a.End.Compare(b.End) })
 	isLater := func(c sources.Copy) bool { return c.End.IsAfter(newest.End) }
-	for _, c := range replayable {
-		if isLater(c) {
-			newest = c
-		}
-	}
-	equal := lists.Filter(replayable, func(c sources.Copy) bool { return !newest.End.IsAfter(c.End) })
+	equal := lists.Filter(replayable, func(c sources.Copy) bool { return c.End.Compare(newest.End) == 0 })
 	// A snapshot lacks what is only in the WAL, so a running member is taken only if nothing is lost by that.
 	if stopped := lists.Find(equal, func(c sources.Copy) bool { return !c.IsLocked }); stopped != nil {
 		newest = *stopped

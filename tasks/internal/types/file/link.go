@@ -124,7 +124,8 @@ func measureRate(ctx context.Context, l engine.Look, hosts []string) (rate float
 		var took time.Duration
 		took, err = timeSending(ctx, l, hosts, bytes)
 		took = max(took-roundTrip, time.Microsecond)
-		if rate = float64(bytes) / took.Seconds(); took > longEnough {
+		rate = float64(bytes) / took.Seconds()
+		if took > longEnough {
 			break
 		}
 	}

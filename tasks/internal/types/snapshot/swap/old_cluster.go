@@ -41,7 +41,7 @@ func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.Wor
 }
 
 func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster) engine.Loss {
-	if needsLossCheck(l) {
+	if oldcluster.MayHaveLaterWrites(l) {
 		if loss := oldcluster.FindLaterWrites(ctx, l, listUnswapped(ctx, l, a.listHosts(l.Cluster))); loss.Typed != "" {
 			return loss
 		}

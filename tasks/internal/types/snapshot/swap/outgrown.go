@@ -3,14 +3,12 @@ package swap
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
-	"github.com/etcdplay/etcdplay/tasks/internal/step/memo"
 )
 
 // LossCheckType fails where a swap would ask, so that a rescue can start the old members again before anybody answers.
@@ -32,25 +30,13 @@ type lossCheckArgs struct {
 	Lost []string `play:"lost,nosecret" doc:"Names of hosts that are permanently lost." default:"none"`
 }
 
-// checkedConsent is a consent that was seen to cover all writes of the stopped members.
-type checkedConsent struct{ until time.Time }
-
-// needsLossCheck reports whether the members may have writes beyond the consent. A second look would only make the outage longer.
-func needsLossCheck(l engine.Look) bool {
-	if l.Consent == nil {
-		return false
-	}
-	checked, _ := memo.Get[checkedConsent](l.Kept, l.RunID)
-	return !l.Consent.IsOfThisProcess || !checked.until.Equal(l.Consent.Until)
-}
-
 func observeLossCheck(ctx context.Context, l engine.Look, a lossCheckArgs) (none struct{}, _ error) {
 	if l.Consent == nil || !l.Consent.IsCounted() {
 		return none, nil
 	}
 	loss := oldcluster.FindLaterWrites(ctx, l, listUnswapped(ctx, l, lists.Without(l.Cluster.Members, a.Lost...)))
 	if loss.Typed == "" {
-		memo.Put(l.Kept, l.RunID, checkedConsent{l.Consent.Until})
+		oldcluster.NoteCovered(l)
 		return none, nil
 	}
 	return none, fmt.Errorf("the cluster would also lose %s, so no data was changed. %s To give them up, run %s",

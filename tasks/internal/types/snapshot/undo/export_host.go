@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"strconv"
 
 	"go.etcd.io/bbolt"
@@ -31,6 +30,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/localdisk"
 )
 
 // Verbs lists the operations that rebuild old data on a host.
@@ -57,10 +57,10 @@ func exportOldData(ctx context.Context, root onhost.Root, q rebuildRequest) (hea
 	if head, err = writeExport(ctx, root, staged); err != nil {
 		return head, err
 	}
-	if err := renameDurably(root.Path(staged.Database), root.Path(q.Database)); err != nil {
+	if err := localdisk.RenameDurably(root.Path(staged.Database), root.Path(q.Database)); err != nil {
 		return head, err
 	}
-	return head, renameDurably(root.Path(staged.Raft), root.Path(q.Raft))
+	return head, localdisk.RenameDurably(root.Path(staged.Raft), root.Path(q.Raft))
 }
 
 func removeIfExists(file string) error {
@@ -68,13 +68,6 @@ func removeIfExists(file string) error {
 		return err
 	}
 	return nil
-}
-
-func renameDurably(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return journal.SyncDir(filepath.Dir(to))
 }
 
 func writeExport(ctx context.Context, root onhost.Root, q rebuildRequest) (head exportHead, err error) {

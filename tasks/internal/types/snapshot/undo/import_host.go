@@ -26,6 +26,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/localdisk"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/owner"
 )
 
@@ -78,7 +79,7 @@ func importOldData(_ context.Context, root onhost.Root, q rebuildRequest) (done 
 	if err := giveFiles(int(ids.Uid), int(ids.Gid), snapDir, root.Path(q.Old.WAL)); err != nil {
 		return done, err
 	}
-	return done, renameDurably(received, database)
+	return done, localdisk.RenameDurably(received, database)
 }
 
 // writeByWayOf is journal.ReplaceFileWith for a temporary file whose name is known beforehand.
@@ -94,7 +95,7 @@ func writeByWayOf(partial, file string, mode fs.FileMode, write func(*os.File) e
 	if err := cmp.Or(write(f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return renameDurably(partial, file)
+	return localdisk.RenameDurably(partial, file)
 }
 
 func readRaftFile(file string) (head exportHead, s *raftpb.Snapshot, err error) {

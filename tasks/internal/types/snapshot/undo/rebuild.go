@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,7 +151,7 @@ func (all restoredHosts) chooseRebuild(ctx context.Context, l engine.Look, a und
 }
 
 func findMostRecent(copies []oldCopy) oldCopy {
-	return slices.MaxFunc(copies, func(a, b oldCopy) int { return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) })
+	return slices.MaxFunc(copies, func(a, b oldCopy) int { return a.End().Compare(b.End()) })
 }
 
 // chooseSource returns the copy that all members get; nil if each one may be corrupt or may lack writes. copies must
