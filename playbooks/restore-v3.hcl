@@ -181,10 +181,11 @@ phase "evidence" {
 
   # The restored cluster admits the inventory's credentials, and is as closed as the inventory and the old cluster are.
   task "etcd_restore_access" "access" {
-    auth_enabled  = local.offered.auth_enabled
-    user_names    = local.offered.user_names
-    login_problem = local.offered.login_problem
-    old_hosts     = [for name, d in local.own_data : name if d.whole || d.locked]
+    auth_enabled   = local.offered.auth_enabled
+    user_names     = local.offered.user_names
+    login_problem  = local.offered.login_problem
+    login_mismatch = local.offered.login_mismatch
+    old_hosts      = [for name, d in local.own_data : name if d.whole || d.locked]
   }
 }
 

@@ -18,7 +18,8 @@ type Summary struct {
 	IsEnabled bool     `json:"enabled"`
 	Users     []string `json:"users"`
 	// LoginProblem says why the data refuses the inventory's credentials; "" if it does not, or if that is not known.
-	LoginProblem string `json:"login_problem,omitempty"`
+	LoginProblem string   `json:"login_problem,omitempty"`
+	Mismatch     Mismatch `json:"mismatch,omitzero"`
 }
 
 // Summarize compares the accounts in a snapshot with the inventory.
@@ -35,25 +36,29 @@ func Summarize(c engine.Cluster, a renewal.Accounts) Summary {
 		s.LoginProblem = fmt.Sprintf("the snapshot has no user %s", user)
 	default:
 		stored := a.FindUser(user)
-		s.LoginProblem = mismatch{
-			hasOtherPassword: bcrypt.CompareHashAndPassword(stored.GetPassword(), []byte(password)) != nil,
-			lacksRole:        !slices.Contains(stored.GetRoles(), renewal.Root),
-		}.describe(user)
+		s.Mismatch = Mismatch{
+			HasOtherPassword: bcrypt.CompareHashAndPassword(stored.GetPassword(), []byte(password)) != nil,
+			LacksRole:        !slices.Contains(stored.GetRoles(), renewal.Root),
+		}
+		s.LoginProblem = s.Mismatch.describe(user)
 	}
 	return s
 }
 
-// mismatch is how a user in the data differs from the inventory's.
-type mismatch struct{ hasOtherPassword, lacksRole bool }
+// Mismatch is how a user in the data differs from the inventory's.
+type Mismatch struct {
+	HasOtherPassword bool `json:"differs,omitempty" play:"differs"`
+	LacksRole        bool `json:"lacks_root,omitempty" play:"lacks_root"`
+}
 
-// describe returns the Summary.LoginProblem. Playbooks pass only that text from Summarize to Decide.
-func (m mismatch) describe(user string) string {
+// describe returns the Summary.LoginProblem.
+func (m Mismatch) describe(user string) string {
 	switch {
-	case m.hasOtherPassword && m.lacksRole:
+	case m.HasOtherPassword && m.LacksRole:
 		return fmt.Sprintf("user %s has a different password in the snapshot, and lacks the role root", user)
-	case m.hasOtherPassword:
+	case m.HasOtherPassword:
 		return fmt.Sprintf("user %s has a different password in the snapshot", user)
-	case m.lacksRole:
+	case m.LacksRole:
 		return fmt.Sprintf("user %s lacks the role root in the snapshot", user)
 	}
 	return ""

@@ -98,10 +98,10 @@ func admit(user string, data Summary) Decision {
 		return Decision{SetsLogin: true, Changes: []string{"the inventory's user " + user + " is created, with the role root"}}
 	}
 	gets := "the inventory's password and the role root"
-	switch data.LoginProblem {
-	case mismatch{hasOtherPassword: true}.describe(user):
+	switch data.Mismatch {
+	case Mismatch{HasOtherPassword: true}:
 		gets = "the inventory's password"
-	case mismatch{lacksRole: true}.describe(user):
+	case Mismatch{LacksRole: true}:
 		gets = "the role root"
 	}
 	return Decision{SetsLogin: true, Changes: []string{"the user " + user + " gets " + gets}}

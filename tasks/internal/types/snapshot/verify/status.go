@@ -61,14 +61,16 @@ type statusResults struct {
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
 	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
 
-	Members []dbcheck.MemberURLs `play:"members" doc:"The peer_urls and client_urls of each member of the snapshot's cluster."`
+	LoginMismatch accounts.Mismatch    `play:"login_mismatch" doc:"Whether the password of the inventory's user differs in the snapshot, and whether that user lacks the role root."`
+	Members       []dbcheck.MemberURLs `play:"members" doc:"The peer_urls and client_urls of each member of the snapshot's cluster."`
 }
 
 type statusState struct {
 	dbcheck.Contents
-	Database     string `json:"database,omitempty"` // as in statusAnswer
-	LoginProblem string `json:"login_problem,omitempty"`
-	LoginUnused  bool   `json:"login_unused,omitempty"`
+	Database     string            `json:"database,omitempty"` // as in statusAnswer
+	LoginProblem string            `json:"login_problem,omitempty"`
+	Mismatch     accounts.Mismatch `json:"mismatch,omitzero"`
+	LoginUnused  bool              `json:"login_unused,omitempty"`
 
 	UserNames []string `json:"user_names,omitempty"`
 }
@@ -97,7 +99,7 @@ func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusSt
 	access := accounts.Summarize(l.Cluster, read.Accounts)
 	c = statusState{
 		Contents: read.Contents, Database: read.Database, UserNames: access.Users,
-		LoginProblem: access.LoginProblem, LoginUnused: !read.Auth && l.Cluster.Auth.Username != "",
+		LoginProblem: access.LoginProblem, Mismatch: access.Mismatch, LoginUnused: !read.Auth && l.Cluster.Auth.Username != "",
 	}
 	return c, snapfile.CheckServerFits(c.Version, plans.ValueOr(a.ServerVersion, ""))
 }
@@ -144,7 +146,7 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 		Path: cmp.Or(c.Database, a.Path), SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, Applied: c.Applied, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
 		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
-		UserNames: append([]string{}, c.UserNames...),
+		UserNames: append([]string{}, c.UserNames...), LoginMismatch: c.Mismatch,
 	}
 }
 
