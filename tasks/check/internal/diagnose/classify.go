@@ -14,6 +14,11 @@ import (
 func (j *judge) classify() recovery.State {
 	_, hasSpare := j.findSpare()
 	s := recovery.State{Cluster: j.Cluster, ClusterID: j.ID, History: j.Sources, SparesAreGone: len(j.listSpares()) > 0 && !hasSpare}
+	for _, d := range j.Backups {
+		if d.NotRead != nil {
+			s.UnreadStores = append(s.UnreadStores, d.Name)
+		}
+	}
 	for _, h := range j.InventoryHosts {
 		if m := j.memberOn(h.Name); m != nil {
 			s.Machines = append(s.Machines, j.classifyMember(*m))

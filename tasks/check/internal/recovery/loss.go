@@ -21,7 +21,7 @@ func (v view) countLossOfNewCluster(source *Machine) sources.Loss {
 	if v.serves || source.Copy.Revision == 0 {
 		return sources.Loss{}
 	}
-	r := sources.Replacement{ClusterID: v.ClusterID, Stored: v.History, WALs: map[string]*sources.WAL{}}
+	r := sources.Replacement{ClusterID: v.ClusterID, Stored: v.History, UnreadStores: v.UnreadStores, WALs: map[string]*sources.WAL{}}
 	r.Answering.Revision, r.Answering.Applied = v.findProgress()
 	for _, m := range lists.Filter(v.Machines, isHost) {
 		if m.Role == Listed || m.Role == Missing {

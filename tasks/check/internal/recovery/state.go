@@ -19,8 +19,9 @@ type State struct {
 	Cluster  world.Cluster // its Members are taken from Machines
 	Machines []*Machine
 
-	ClusterID string       // whose data the machines have, also if no member answers
-	History   sources.List // for its breaks
+	ClusterID    string       // whose data the machines have, also if no member answers
+	History      sources.List // for its breaks
+	UnreadStores []string     // as in sources.Replacement
 
 	SparesAreGone bool // the inventory has spare hosts, and none of them can get a member
 }

@@ -36,7 +36,7 @@ func (r Replacement) Compare(k Kept) Histories {
 		h.Doubts = append(h.Doubts, fmt.Sprintf("any writes that only %s has, because its WAL was not compared (%s)", host, r.UnreadWALs[host]))
 	}
 	if len(r.UnreadStores) > 0 && !r.Serves {
-		h.Doubts = append(h.Doubts, "any writes that only a backup destination has which could not be read ("+strings.Join(r.UnreadStores, "; ")+")")
+		h.Doubts = append(h.Doubts, "any writes that only an unread backup destination has ("+strings.Join(r.UnreadStores, ", ")+")")
 	}
 	h.Doubts = append(h.Doubts, r.Stored.listOtherHistories(cmp.Or(r.ClusterID, k.ClusterID), k.Source)...)
 	return h

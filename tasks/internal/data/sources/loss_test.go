@@ -54,7 +54,7 @@ func TestCountLoss(t *testing.T) {
 		"separate clusters":       {Replacement{Copies: []Copy{intact("a", 10, alone), intact("b", 5, alone, behind)}}, "lose 0 revisions or more", "cluster of one", false},
 		"and an unused one":       {Replacement{Copies: []Copy{intact("a", 10, alone), intact("b", 1, alone, behind)}}, "lose 0 revisions", "ends at 10", true},
 		"different keys":          {Replacement{Copies: both(12, func(c *Copy) { c.KeysHash = c.Host })}, "lose 2 revisions", "has diverged", false},
-		"an unread destination":   {Replacement{Copies: both(12), UnreadStores: []string{"timed out"}}, "lose 2 revisions", "could not be read (timed out)", true},
+		"an unread destination":   {Replacement{Copies: both(12), UnreadStores: []string{"far"}}, "lose 2 revisions", "unread backup destination has (far)", true},
 		"nothing is left":         {Replacement{}, "lose what nobody can count", "cannot be determined", false},
 		"the cluster serves":      {Replacement{Copies: both(12), Serves: true}, "replace the living cluster", "after revision 10", true},
 		"this snapshot, raised":   {Replacement{Copies: both(1013, restored, raised)}, "lose 3 revisions", "skipped by an earlier restore", true},

@@ -53,7 +53,7 @@ type Replacement struct {
 	Copies    []Copy   // of this cluster only
 	Others    []Copy   // the data of other clusters on its hosts
 	Stored    List
-	// UnreadStores has, for each backup destination that is not in Stored, the reason.
+	// UnreadStores names the backup destinations that are not in Stored, because they could not be read.
 	UnreadStores []string
 
 	// Without a quorum, the WALs that were read for a comparison, and why others were not; by host.

@@ -15,31 +15,29 @@ import (
 // storesTimeout is short, because a restore from a file must not wait for a destination that is lost too.
 const storesTimeout = 5 * time.Second
 
-// readAccount reads all backup destinations, and says why it could not read some.
-func readAccount(ctx context.Context, l engine.Look) (_ *backup.Account, unread []string) {
+// readAccount reads all backup destinations, and returns those that it could not read.
+func readAccount(ctx context.Context, l engine.Look) (_ *backup.Account, unread []backup.Contents) {
 	places := backup.ReadPlaces(ctx, l)
-	for _, c := range places {
-		if c.Err != nil {
-			unread = append(unread, backup.OneLine(c.Err))
-		}
-	}
-	return backup.NewAccount(places, time.Now()), unread
+	return backup.NewAccount(places, time.Now()), lists.Filter(places, func(c backup.Contents) bool { return c.Err != nil })
 }
 
 // readEvidence adds the backup destinations to r, and what shows whether its members have their history: the live
-// cluster, or else the WALs.
-func readEvidence(ctx context.Context, l engine.Look, r *sources.Replacement) {
+// cluster, or else the WALs. It returns the result of describeUnread.
+func readEvidence(ctx context.Context, l engine.Look, r *sources.Replacement) (notes []string) {
 	listing, cancel := context.WithTimeout(ctx, storesTimeout)
 	defer cancel()
 	account, unread := readAccount(listing, l)
-	r.Stored, r.UnreadStores = account.List, unread
-	if !r.Serves {
+	r.Stored, r.UnreadStores = account.List, lists.Map(unread, func(c backup.Contents) string { return c.Place.Name })
+	switch {
+	case !r.Serves:
 		readWALs(ctx, l, r)
-		return
+	case len(r.Stored.Sources) > 0:
+		compareWithLive(ctx, l, account, r)
 	}
-	if len(r.Stored.Sources) == 0 {
-		return
-	}
+	return describeUnread(unread)
+}
+
+func compareWithLive(ctx context.Context, l engine.Look, account *backup.Account, r *sources.Replacement) {
 	asking, cancel := context.WithTimeout(ctx, storesTimeout)
 	defer cancel()
 	seen := backup.Sighting{ClusterID: r.ClusterID, Time: time.Now()}
@@ -60,6 +58,6 @@ func readWALs(ctx context.Context, l engine.Look, r *sources.Replacement) {
 }
 
 // describeUnread returns the details of a plan for the destinations that could not be read.
-func describeUnread(unread []string) []string {
-	return lists.Map(unread, func(why string) string { return "not compared: " + why })
+func describeUnread(unread []backup.Contents) []string {
+	return lists.Map(unread, func(c backup.Contents) string { return "not compared: " + backup.OneLine(c.Err) })
 }

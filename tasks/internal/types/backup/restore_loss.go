@@ -82,7 +82,7 @@ func observeLoss(ctx context.Context, l engine.Look, a lossArgs) (lossState, err
 		ClusterID: cmp.Or(a.ClusterID, l.Cluster.ID), Members: l.Cluster.Members,
 		Serves: a.Serves, Answering: a.Answering, Copies: a.Copies, Others: a.Others,
 	}
-	readEvidence(ctx, l, &r)
+	unread := readEvidence(ctx, l, &r)
 	kept := a.describeKept(r)
 	compared := a.describeComparison(r, kept)
 	members := compared.describeMembers()
@@ -93,7 +93,7 @@ func observeLoss(ctx context.Context, l engine.Look, a lossArgs) (lossState, err
 	}
 	results := reportLoss(r.CountLoss(kept), kept, r.Serves)
 	results.Remarks = compared.listRemarks(r.Stored, members)
-	return lossState{results, r.UnreadStores}, nil
+	return lossState{results, unread}, nil
 }
 
 // describeKept takes any snapshot that is not made of a member's data for a file.
@@ -164,6 +164,6 @@ func reportLoss(loss sources.Loss, k sources.Kept, serves bool) lossResults {
 
 func planLoss(_ engine.Planning, _ lossArgs, s lossState) (engine.Planned, lossResults) {
 	planned := engine.Planned{Summary: "what is lost, and whether another source has more writes", Evidence: len(s.Unread) > 0}
-	plans.AddDetails(&planned, "note", describeUnread(s.Unread))
+	plans.AddDetails(&planned, "note", s.Unread)
 	return planned, s.lossResults
 }

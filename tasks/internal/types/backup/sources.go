@@ -75,7 +75,7 @@ func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (sourcesS
 		}
 		r.Copies = append(r.Copies, c)
 	}
-	readEvidence(ctx, l, &r)
+	unread := readEvidence(ctx, l, &r)
 	members := a.describeMembers()
 	members.Revision = r.Answering.Revision
 	kept := sources.Kept{Source: a.describeChosen(r.Stored, members)}
@@ -84,7 +84,7 @@ func observeSources(ctx context.Context, l engine.Look, a sourcesArgs) (sourcesS
 	}
 	h := r.Compare(kept)
 	results := sourcesResults{Remarks: a.listRemarks(r.Stored, members), CrossesLoss: h.CrossesLoss, Uncounted: h.Doubts, IsDiverged: h.IsDiverged}
-	return sourcesState{results, r.UnreadStores}, nil
+	return sourcesState{results, unread}, nil
 }
 
 func (a sourcesArgs) describeMembers() sources.Source {
@@ -142,6 +142,6 @@ func reportSources(_ sourcesArgs, s sourcesState) sourcesResults { return s.sour
 
 func planSources(_ engine.Planning, a sourcesArgs, s sourcesState) (engine.Planned, sourcesResults) {
 	planned := engine.Planned{Summary: "whether another source has more writes", Evidence: len(s.Unread) > 0}
-	plans.AddDetails(&planned, "note", describeUnread(s.Unread))
+	plans.AddDetails(&planned, "note", s.Unread)
 	return planned, reportSources(a, s)
 }
