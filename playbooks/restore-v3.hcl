@@ -164,6 +164,7 @@ phase "evidence" {
   # Gets the snapshot, and reads it. local.named is the source that the variables name, and local.from the one that is used.
   # task.fetch gets a backup, and task.salvage salvages.
   # local.offered describes a snapshot that exists already; local.is_sent_from_here says that this machine has it.
+  # local.alarms has the alarms in that snapshot.
   # local.saver has the host for a new one. local.found is the snapshot in either case, on the host local.sender.
   # local.next_server is the etcd version that will run.
   include "restore-v3/source" {}
@@ -174,7 +175,7 @@ phase "evidence" {
   # On a slow link, the outage is shorter if one host gets the snapshot, and the others copy from that host.
   # No member can join a cluster that has an alarm.
   task "upload_link" "link" {
-    when  = var.grow == null && !local.is_serving && local.is_sent_from_here && length(coalesce(local.offered.alarms, [])) == 0
+    when  = var.grow == null && !local.is_serving && local.is_sent_from_here && length(local.alarms) == 0
     path  = local.offered.path
     hosts = local.hosts[*].name
   }
@@ -217,6 +218,11 @@ phase "prepare" {
     path      = local.file
     sha256    = local.found.sha256
     mode      = "0600"
+
+    precondition {
+      condition     = length(local.joining) == 0 || length(local.alarms) == 0
+      error_message = "The snapshot has an alarm (${join(", ", local.alarms)}), and no member can join a cluster that has one. Leave out grow."
+    }
   }
 
   # Start a real etcd with the snapshot, on loopback only and with its own token, before anything depends on it.

@@ -10,8 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // fullDisk is set where the disk is to be full.
@@ -142,7 +143,7 @@ func TestPlanIsHeldTo(t *testing.T) {
 				return task(b.site.addType(nil), "one", map[string]engine.Expr{"key": str("one"), "value": value})
 			},
 			func(b *bench) { b.site.add("k", "by somebody else") },
-			`the plan had argument value = "member 0", and now it is "member 1"; nothing was changed`,
+			`the plan had argument value = "member 0", and now it is "member 1"; this task has changed nothing`,
 		},
 		{
 			"nothing to do", func(b *bench) *engine.Task {
@@ -154,7 +155,7 @@ func TestPlanIsHeldTo(t *testing.T) {
 				return task(b.site.addType(needs), "one", map[string]engine.Expr{"key": str("one"), "value": str("v")})
 			},
 			func(b *bench) { b.site.add("k", "by somebody else") },
-			"the plan expected no change here, but one is needed now; nothing was changed",
+			"the plan expected no change here, but one is needed now; this task has changed nothing",
 		},
 		{
 			"nothing to do, and the type adapts", func(b *bench) *engine.Task {

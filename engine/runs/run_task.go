@@ -317,7 +317,7 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	}
 	if len(names) == 0 && predicted != nil && !x.t.Type.Adapts {
 		if !e.Needed {
-			return outcome.Errorf(ErrDrift, "the plan expected no change here, but one is needed now; nothing was changed")
+			return outcome.Errorf(ErrDrift, "the plan expected no change here, but one is needed now; this task has changed nothing")
 		}
 		planned, now, what = e.Results, *predicted, "result"
 		names = evaluate.DifferingAttributes(planned, now)
@@ -325,7 +325,7 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return outcome.Errorf(ErrDrift, "the plan had %s %s = %s, and now it is %s; nothing was changed%s", what, names[0],
+	return outcome.Errorf(ErrDrift, "the plan had %s %s = %s, and now it is %s; this task has changed nothing%s", what, names[0],
 		x.format(planned.GetAttr(names[0])), x.format(now.GetAttr(names[0])), x.adviseOnVolatile(names[0]))
 }
 

@@ -373,7 +373,7 @@ func TestPlanAndRunAgree(t *testing.T) {
 	b.site.add("one", "by somebody else") // the count that was predicted can no longer come true
 	o := Run(context.Background(), p, b.env, plan, RunOptions{StateDir: b.state})
 	wantCode(t, o, ExitRefused)
-	want(t, "cause", o.Failure.Cause, "the plan had result count = 1, and now it is 2; nothing was changed")
+	want(t, "cause", o.Failure.Cause, "the plan had result count = 1, and now it is 2; this task has changed nothing")
 	want(t, "effects", b.effects("one"), "one=1")
 	b.env.Identity.ID = "20261122T095501Z-0002"
 	o = Run(context.Background(), p, b.env, plan, RunOptions{StateDir: b.state, AcceptDrift: true})

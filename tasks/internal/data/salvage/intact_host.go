@@ -30,7 +30,7 @@ func ReplayHere(ctx context.Context, root onhost.Root, dir, walDir, to string) (
 		return r, err
 	}
 	defer func() { err = cmp.Or(err, work.Close()) }()
-	q := assemble.Request{IsIntact: true, KeepsAlarms: true, Scratch: work.Path, To: filepath.Join(work.Path, "replayed.db")}
+	q := assemble.Request{IsIntact: true, Scratch: work.Path, To: filepath.Join(work.Path, "replayed.db")}
 	for _, f := range found.Files {
 		f.addTo(&q, root.Path(f.Path))
 	}

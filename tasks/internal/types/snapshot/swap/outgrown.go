@@ -40,5 +40,5 @@ func observeLossCheck(ctx context.Context, l engine.Look, a lossCheckArgs) (none
 		return none, nil
 	}
 	return none, fmt.Errorf("the cluster would also lose %s, so no data was changed. %s To give them up, run %s",
-		loss.What, loss.Detail, advice.Inline("resume", l.RunID, "--confirm", loss.Typed))
+		loss.What, loss.Detail, advice.Inline("resume", l.RunID, "--yes", "--confirm", loss.Typed))
 }

@@ -43,10 +43,8 @@ type Request struct {
 	// KeepLater adds the rows that have survived after the last proven state. The result is then partial.
 	KeepLater bool
 	// IsIntact says that Bases has the member's own databases, which its etcd would start with, and that Database is "".
-	// The WAL is then applied as etcd would apply it, without the search for damage.
+	// The WAL is then applied as etcd would apply it, without the search for damage, and the alarms stay.
 	IsIntact bool
-	// KeepsAlarms is for data that returns to the same members. An alarm names a member by its ID.
-	KeepsAlarms bool
 }
 
 // Base is an intact database that the WAL may continue.

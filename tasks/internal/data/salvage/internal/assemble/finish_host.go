@@ -52,7 +52,7 @@ func (j *job) finish(ctx context.Context, r *result) (report Report, err error) 
 	for _, name := range []string{dbrows.LeaseBucket, dbrows.AuthBucket, dbrows.UserBucket, dbrows.RoleBucket} {
 		others[name] = r.readBucket(name)
 	}
-	if j.KeepsAlarms {
+	if j.IsIntact {
 		others[dbrows.AlarmBucket] = r.readAlarms()
 	}
 	report.Size, report.SHA256, err = writeSnapshot(ctx, j.To, rows, others)
@@ -255,7 +255,7 @@ func (j *job) listNotes(r *result) (notes []string) {
 	if n := lists.Count(r.leases.guessed, func(id int64) bool { return leases[nameLease(id)] != nil }); n > 0 {
 		notes = append(notes, fmt.Sprintf("the TTL of %s is lost, and was set to %d seconds", prose.Count(n, "lease"), unknownTTL))
 	}
-	if !j.KeepsAlarms && len(r.readAlarms()) > 0 {
+	if !j.IsIntact && len(r.readAlarms()) > 0 {
 		notes = append(notes, "the cluster had an active alarm, NOSPACE or CORRUPT, which the snapshot does not have")
 	}
 	return notes
