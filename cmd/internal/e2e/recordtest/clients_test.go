@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -111,10 +112,21 @@ func (a *application) use(value string) {
 		a.check(err)
 		a.seen = put.Header.Revision
 	}
-	a.watch = a.own.Watch(a.t.Context(), "/written", clientv3.WithRev(a.seen))
-	if first := <-a.watch; first.Err() != nil {
-		a.t.Fatal(first.Err())
+	a.check(a.beginWatch())
+}
+
+// beginWatch tries again if its token is refused. The library logs in anew for each stream, and a member refuses a
+// simple token until it has applied that login (etcd issue 18437), also in a cluster that was never restored.
+func (a *application) beginWatch() (err error) {
+	for range 5 {
+		a.watch = a.own.Watch(a.t.Context(), "/written", clientv3.WithRev(a.seen))
+		first := <-a.watch
+		if err = first.Err(); err == nil || !strings.Contains(err.Error(), rpctypes.ErrInvalidAuthToken.Error()) {
+			break
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
+	return err
 }
 
 func (a *application) expectFreshStart(after string) {
