@@ -18,10 +18,10 @@ func (v view) countLoss(a Action, m *Machine) sources.Loss {
 }
 
 func (v view) countLossOfNewCluster(source *Machine) sources.Loss {
-	if v.serves || source.Copy.Revision == 0 {
+	if source.Copy.Revision == 0 {
 		return sources.Loss{}
 	}
-	r := sources.Replacement{ClusterID: v.ClusterID, Stored: v.History, UnreadStores: v.UnreadStores, WALs: map[string]*sources.WAL{}}
+	r := sources.Replacement{ClusterID: v.ClusterID, Serves: v.serves, Stored: v.History, UnreadStores: v.UnreadStores, WALs: map[string]*sources.WAL{}}
 	r.Answering.Revision, r.Answering.Applied = v.findProgress()
 	for _, m := range lists.Filter(v.Machines, isHost) {
 		if m.Role == Listed || m.Role == Missing {
@@ -32,7 +32,9 @@ func (v view) countLossOfNewCluster(source *Machine) sources.Loss {
 			r.WALs[m.Left.Host] = m.WAL
 		}
 	}
-	return r.CountLoss(sources.Kept{Source: v.SourceOf(source)})
+	loss := r.CountLoss(sources.Kept{Source: v.SourceOf(source)})
+	loss.IsCounted = loss.IsCounted && !v.serves // its clients go on writing
+	return loss
 }
 
 // FindSplit is sources.FindSplit for all hosts, including those whose database is damaged.
