@@ -23,6 +23,9 @@ func FindReach(all []Remains) (r Reach) {
 		case c.Pending < 0:
 		case c.Readable && c.Applied < r.Applied: // it has counted the entries in between too, but only those that may write
 			beyond = min(beyond, c.Pending)
+			if c.Revision == r.Revision { // the best database then lacks those writes too
+				beyond = max(beyond, 0) + c.countSkipped()
+			}
 		case c.Revision == r.Revision:
 			beyond = c.Pending
 		}
@@ -32,4 +35,10 @@ func FindReach(all []Remains) (r Reach) {
 		r.Highest = r.Revision + most
 	}
 	return r
+}
+
+// countSkipped returns how many of the Pending writes a database lacks although it counts their entries as applied, at least.
+func (c Remains) countSkipped() int64 {
+	unapplied := max(int64(c.LastWrite)-int64(c.Applied), 0)
+	return max(c.Pending-unapplied, 0)
 }

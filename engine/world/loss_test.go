@@ -20,6 +20,9 @@ func TestFindReach(t *testing.T) {
 		"an older database, and log":      {[]Remains{whole(30, 35, 3, 38), whole(40, 50, 0, 50)}, 40},
 		"a log beside a damaged database": {[]Remains{whole(40, 50, 0, 50), {Revision: 99, Pending: 0, LastWrite: 53}}, 43},
 		"entries without a write":         {[]Remains{whole(40, 50, -1, 60), whole(40, 58, -1, 60)}, 42},
+		"skipped writes, a later index":   {[]Remains{whole(23, 53, 20, 51), whole(23, 54, 0, 0)}, 43},
+		"skipped and later writes":        {[]Remains{whole(23, 53, 22, 55), whole(23, 54, 0, 0)}, 44},
+		"skipped writes that another has": {[]Remains{whole(23, 53, 20, 51), whole(43, 54, 0, 51)}, 43},
 	} {
 		if got := FindReach(c.all).Highest; got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
