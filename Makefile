@@ -40,7 +40,7 @@ quick test test-all test-status explore: ## unit tests; those and a dozen scenar
 
 mutants drill reversible races-tasks kills-engine bench bench-fleet: export ETCDPLAY_SLOW := 1
 
-mutants: etcds ## whether the tests catch each bug of testdata/mutants; BUG=regexp chooses
+mutants: etcds ## whether the tests catch each bug of testdata/mutants; BUG=LIST/regexp chooses
 	ETCDPLAY_ETCDS=$(ETCDS) $(GO) test -vet=off -count=1 -v -timeout 2h -run 'TestMutants/$(BUG)' ./cmd/internal/e2e/mutanttest
 
 drill: etcds ## the one drill that DRILL describes

@@ -16,7 +16,7 @@ const maxSteps = 5
 // the rule End is broken.
 func (d *Drill) followAdvice(ctx context.Context) error {
 	for !d.result.Broke(End) {
-		end, err := d.runSteps(ctx, "", append([]string{"repair", "--yes", "--json"}, d.answers...)...)
+		end, err := d.runSteps(ctx, remedy{}, append([]string{"repair", "--yes", "--json"}, d.answers...)...)
 		switch {
 		case err != nil:
 			return err
@@ -214,7 +214,7 @@ func (d *Drill) typeRemedy(ctx context.Context, r remedy) error {
 		return nil
 	}
 	d.commands = append(d.commands, r.Command)
-	_, err = d.runSteps(ctx, r.Playbook, append(words[1:], "--json")...)
+	_, err = d.runSteps(ctx, r, append(words[1:], "--json")...)
 	return err
 }
 

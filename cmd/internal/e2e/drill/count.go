@@ -20,11 +20,11 @@ type lossOutputs struct {
 // judgeCount applies the rule Loss to the figures: a recovery of a cluster that did not serve reports what check has foreseen.
 func (d *Drill) judgeCount(s *step, reported lossOutputs) {
 	isRecovery := s.playbook == "restore-v3" || s.playbook == "recover-quorum-v3"
-	if !isRecovery || s.foreseen == nil || s.status != "ok" || s.before > 0 {
+	if !isRecovery || s.status != "ok" || s.before > 0 {
 		return
 	}
 	if !s.foreseen.matches(reported) {
-		d.breach(Loss, "check has foreseen the loss %+v, but %s reports %+v", *s.foreseen, s.playbook, reported)
+		d.breach(Loss, "check has foreseen the loss %+v, but %s reports %+v", s.foreseen, s.playbook, reported)
 	}
 }
 

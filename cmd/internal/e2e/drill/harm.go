@@ -10,27 +10,27 @@ import (
 // step is one run of a playbook.
 type step struct {
 	playbook string
-	before   int           // members that served the drill's keys
-	planned  *budget       // the last one of the plan, if it has any
-	status   string        // of the run; "" if it has not ended
-	foreseen *foreseenLoss // nil unless repair has chosen it
+	before   int     // members that served the drill's keys
+	planned  *budget // the last one of the plan, if it has any
+	status   string  // of the run; "" if it has not ended
+	foreseen foreseenLoss
 }
 
-// runSteps runs etcdplay, and applies the rule Harm to each step. With a playbook, the command is one
+// runSteps runs etcdplay, and applies the rule Harm to each step. With a typed playbook, the command is one
 // step; otherwise it announces its steps. It returns the data of the record repair_end.
-func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (end data, err error) {
+func (d *Drill) runSteps(ctx context.Context, typed remedy, args ...string) (end data, err error) {
 	var s *step
 	number := 0 // of s, as repair counts
-	begin := func(playbook string) {
+	begin := func(playbook string, foreseen foreseenLoss) {
 		d.result.Steps = append(d.result.Steps, playbook)
 		ours := slices.DeleteFunc(d.serving(ctx), func(m member) bool { return !m.ours })
 		if playbook == "stop-member" {
 			ours = dropAheadOfLeader(ours)
 		}
-		s = &step{playbook: playbook, before: len(ours)}
+		s = &step{playbook: playbook, before: len(ours), foreseen: foreseen}
 	}
-	if playbook != "" {
-		begin(playbook)
+	if typed.Playbook != "" {
+		begin(typed.Playbook, typed.foreseenLoss)
 	}
 	err = d.operate(ctx, args, func(r record) {
 		switch r.Type {
@@ -40,8 +40,7 @@ func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (
 				d.result.Steps = d.result.Steps[:len(d.result.Steps)-1]
 			}
 			number = r.Data.Number
-			begin(cmp.Or(r.Data.Playbook, r.Data.Command))
-			s.foreseen = &r.Data.foreseenLoss
+			begin(cmp.Or(r.Data.Playbook, r.Data.Command), r.Data.foreseenLoss)
 		case "task_planned":
 			if s != nil && r.Place != "rescue" && r.After != nil && r.After.Known {
 				s.planned = r.After

@@ -66,6 +66,7 @@ type finding struct {
 type remedy struct {
 	Command, Playbook string
 	Manual            bool
+	foreseenLoss
 }
 
 // operate runs etcdplay at a terminal, and calls each for every record. The exit code of etcdplay is no error.

@@ -12,7 +12,8 @@
 //
 // Further lines with - or + continue the text, with their indentation. Without +, the text is
 // removed. The test is a pattern for -run in the file's package, or "./other/package PATTERN".
-// Each optional line "shows: TEXT" has a text that the failing test has to print.
+// Each optional line "shows: TEXT" has a text that the failing test has to print. The line "needs: etcd" is
+// for a test that is otherwise skipped as slow.
 package mutanttest
 
 import (
@@ -96,6 +97,7 @@ type mutant struct {
 	bug, file, pkg, test string
 	old, new             []string // lines
 	shows                []string
+	needsEtcd            bool
 }
 
 // planted returns the text of the file with the bug.
@@ -116,7 +118,10 @@ func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
 	cmd.Env = append(cmd.Environ(), "ETCDPLAY_SLOW=", "GOGC=400") // the compiler is faster with fewer garbage collections
-	if m.pkg == drills {                                          // their own build of etcdplay would not get the bug
+	if m.needsEtcd {
+		cmd.Env = append(cmd.Env, "ETCDPLAY_SLOW=1")
+	}
+	if m.pkg == drills { // their own build of etcdplay would not get the bug
 		programs := t.TempDir()
 		args := slices.Concat([]string{"build", "-buildvcs=false", "-o", programs + "/plain/etcdplay"}, flags, []string{"./cmd/etcdplay"})
 		build := exec.CommandContext(t.Context(), "go", args...)
@@ -167,6 +172,8 @@ func parse(t *testing.T, list string) []mutant {
 			m.file = value
 		case key == "test:" && m.test == "":
 			m.test = value
+		case key == "needs:" && value == "etcd":
+			m.needsEtcd = true
 		case key == "shows:":
 			m.shows = append(m.shows, value)
 		case key == "-" && m.new == nil:
