@@ -164,9 +164,8 @@ phase "evidence" {
   # Gets the snapshot, and reads it. local.named is the source that the variables name, and local.from the one that is used.
   # task.fetch gets a backup, and task.salvage salvages.
   # local.offered describes a snapshot that exists already; local.is_sent_from_here says that this machine has it.
-  # local.alarms has the alarms in that snapshot.
   # local.saver has the host for a new one. local.found is the snapshot in either case, on the host local.sender.
-  # local.next_server is the etcd version that will run.
+  # local.alarms has its alarms, and local.next_server is the etcd version that will run.
   include "restore-v3/source" {}
 
   # task.loss counts the writes that the snapshot lacks, as `etcdplay check` does, and words the question.
@@ -182,11 +181,8 @@ phase "evidence" {
 
   # The restored cluster admits the inventory's credentials, and is as closed as the inventory and the old cluster are.
   task "etcd_restore_access" "access" {
-    auth_enabled   = local.offered.auth_enabled
-    user_names     = local.offered.user_names
-    login_problem  = local.offered.login_problem
-    login_mismatch = local.offered.login_mismatch
-    old_hosts      = [for name, d in local.own_data : name if d.whole || d.locked]
+    accounts  = local.offered.accounts
+    old_hosts = [for name, d in local.own_data : name if d.whole || d.locked]
   }
 }
 
@@ -218,11 +214,6 @@ phase "prepare" {
     path      = local.file
     sha256    = local.found.sha256
     mode      = "0600"
-
-    precondition {
-      condition     = length(local.joining) == 0 || length(local.alarms) == 0
-      error_message = "The snapshot has an alarm (${join(", ", local.alarms)}), and no member can join a cluster that has one. Leave out grow."
-    }
   }
 
   # Start a real etcd with the snapshot, on loopback only and with its own token, before anything depends on it.
@@ -254,6 +245,11 @@ phase "prepare" {
     server_version        = local.next_server
     skip_hash_check       = local.unhashed
     timeout               = "2h"
+
+    precondition {
+      condition     = length(local.joining) == 0 || length(local.alarms) == 0
+      error_message = "The snapshot has an alarm (${join(", ", local.alarms)}), and no member can join a cluster that has one. Leave out grow."
+    }
   }
 
   # Copies that are left are no longer needed. The original snapshot stays where it is.

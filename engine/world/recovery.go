@@ -119,10 +119,6 @@ type Remains struct {
 	Applied  uint64 // the last index of the log that it includes
 	KeysHash string // of its keys and values; "" if unknown
 	Cluster  string // the ID of its cluster; "" if unknown
-
-	// Of its log, for FindReach.
-	Pending   int64  // how many writes it has beyond the database, at most; -1 if that is not known
-	LastWrite uint64 // the last index that may have raised the revision
 }
 
 // MaySurvive is Q13: the verdict on continuing the cluster with the data of the

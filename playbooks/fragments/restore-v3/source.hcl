@@ -27,7 +27,7 @@ locals {
   offered = local.snapshot_host == null ? task.offered_here : task.offered_there
 
   is_sent_from_here = !local.from.is_new && local.snapshot_host == null
-  alarms            = coalesce(local.offered.alarms, [])
+  alarms            = local.from.is_new ? task.before.alarms : local.offered.alarms
 
   # The member that a new snapshot is taken from, and the host that has the snapshot; null for this machine.
   saver      = [for h in local.reachable : h if h.name == task.member.host]

@@ -90,8 +90,6 @@ func (j *judge) classifyCopy(h *facts.Host) world.Remains {
 		return c
 	}
 	d := h.Data
-	c.Pending = d.Ahead
-	c.LastWrite = d.LastWrite
 	if d.Outline != nil {
 		// Beside a quorum, a database that is in use may go on after the members were asked.
 		c.Readable = d.IsUsable() || (d.Locked && !j.HasQuorum())

@@ -15,11 +15,11 @@ import (
 
 // Summary is what decides about the access to one copy of the data. It has no secret.
 type Summary struct {
-	IsEnabled bool     `json:"enabled"`
-	Users     []string `json:"users"`
+	IsEnabled bool     `json:"enabled" play:"enabled"`
+	Users     []string `json:"users" play:"users"`
 	// LoginProblem says why the data refuses the inventory's credentials; "" if it does not, or if that is not known.
-	LoginProblem string   `json:"login_problem,omitempty"`
-	Mismatch     Mismatch `json:"mismatch,omitzero"`
+	LoginProblem string   `json:"login_problem,omitempty" play:"login_problem"`
+	Mismatch     Mismatch `json:"mismatch,omitzero" play:"mismatch"`
 }
 
 // Summarize compares the accounts in a snapshot with the inventory.

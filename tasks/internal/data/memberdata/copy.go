@@ -28,7 +28,7 @@ func (o *Observation) End() world.WALEnd {
 func (o *Observation) AsCopy(host string) sources.Copy {
 	c := sources.Copy{
 		Host: host, KeysHash: o.KeysHash, IsUsable: o.IsUsable(), IsLocked: o.Locked, IsIntact: o.Exists && o.Problem == "",
-		Pending: o.Ahead, LastWrite: o.LastWrite, LastAuthChange: o.LastAuthChange, LastV2Write: o.LastV2Write,
+		Pending: o.Ahead, Missed: o.Missed, LastWrite: o.LastWrite, LastAuthChange: o.LastAuthChange, LastV2Write: o.LastV2Write,
 		MemberID: o.Member, MemberIDs: o.ListMemberIDs(), IsRemoved: o.Removed, RestoredFrom: o.RestoredFrom, Skips: o.Skips,
 	}
 	c.End = o.End()

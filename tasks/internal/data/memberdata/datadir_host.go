@@ -278,7 +278,8 @@ func (h *Observation) readLog(dir, snapDir string) error {
 		}
 	}
 	if h.Outline != nil {
-		ahead += countMissedPuts(entries, h.Outline)
+		h.Missed = countMissedPuts(entries, h.Outline)
+		ahead += h.Missed
 	}
 	if h.Whole {
 		h.Ahead = ahead

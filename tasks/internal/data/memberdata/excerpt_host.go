@@ -105,8 +105,10 @@ func identify(e *raftpb.Entry) lineage.Entry {
 	id := lineage.Entry{Index: e.GetIndex(), Term: e.GetTerm()}
 	if data := e.GetData(); len(data) > 0 {
 		id.Sum = max(1, crc32.ChecksumIEEE(data))
-		kind := classifyEntry(data)
-		id.IsWrite = e.GetType() == raftpb.EntryNormal && kind != otherEntry && kind != otherWrite
+	}
+	if e.GetType() == raftpb.EntryNormal {
+		kind := classifyEntry(e.GetData())
+		id.IsWrite = kind != otherEntry && kind != otherWrite
 	}
 	return id
 }

@@ -30,10 +30,11 @@ type Observation struct {
 	// Ahead is how many writes the log is ahead of the database, at most; -1 if one of them
 	// was not read.
 	Ahead    int64  `json:"ahead"`
-	Applied  uint64 `json:"applied"`  // the last log index that the database includes
-	Revision int64  `json:"revision"` // the last in the database
-	Size     int64  `json:"size"`     // of the database, in bytes
-	Version  string `json:"version"`  // of the cluster that wrote it, such as 3.6.0
+	Missed   int64  `json:"missed,omitempty"` // those of them that the database counts as applied
+	Applied  uint64 `json:"applied"`          // the last log index that the database includes
+	Revision int64  `json:"revision"`         // the last in the database
+	Size     int64  `json:"size"`             // of the database, in bytes
+	Version  string `json:"version"`          // of the cluster that wrote it, such as 3.6.0
 	Learner  bool   `json:"learner"`
 	Removed  bool   `json:"removed"` // the member knows that it was removed
 	Mount    bool   `json:"mount"`   // the directory is a mount point

@@ -11,7 +11,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/membershippb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -107,9 +107,10 @@ func findPublishedURLs(data []byte) []string {
 		_ = json.Unmarshal(dbcheck.FieldOf(data, valueField), &member) // most such requests publish no member
 		return member.ClientURLs
 	}
-	var r etcdserverpb.InternalRaftRequest
-	_ = proto.Unmarshal(data, &r) // classifyEntry has decoded it
-	return r.GetClusterMemberAttrSet().GetMemberAttributes().GetClientUrls()
+	const attributesField = 1301 // of InternalRaftRequest
+	var r membershippb.ClusterMemberAttrSetRequest
+	_ = proto.Unmarshal(dbcheck.FieldOf(data, attributesField), &r) // classifyEntry has found it valid
+	return r.GetMemberAttributes().GetClientUrls()
 }
 
 // isInternalV2Request reports whether an entry is one of those in which etcd up to 3.5 uses the v2 API for its

@@ -37,7 +37,7 @@ func (c Count) Revisions() int64 { return max(c.Highest-c.Saved, 0) }
 // Recount returns the count after a last reading of the same hosts. kept is the revision of a snapshot that was
 // saved after the first count; else 0.
 func (c Count) Recount(copies []Copy, kept int64) Count {
-	c.Highest = max(c.Highest, findReach(copies, c.Best).Highest)
+	c.Highest = max(c.Highest, findReach(copies, c.Best).highest)
 	if kept > 0 {
 		c.Saved = findSaved(copies, kept)
 	}
@@ -104,7 +104,7 @@ func (r Replacement) listCovered(hasNumber bool) (cover world.Cover) {
 
 func (r Replacement) count(k Kept, copies []Copy) Count {
 	reach := findReach(copies, r.Answering)
-	c := Count{Highest: reach.Highest, Saved: findSaved(copies, k.Revision), Best: Progress{reach.Revision, reach.Applied}}
+	c := Count{Highest: reach.highest, Saved: findSaved(copies, k.Revision), Best: reach.best}
 	if c.Highest == 0 || r.Serves {
 		return c
 	}

@@ -102,7 +102,7 @@ func TestRecount(t *testing.T) {
 		"the same":           {intact("a", 15), 5},
 		"unreadable":         {Copy{Pending: -1}, 5},
 		"a later database":   {intact("a", 16, func(c *Copy) { c.Applied = 51 }), 6},
-		"writes in the WAL":  {intact("a", 15, func(c *Copy) { c.Pending = 2 }), 7},
+		"writes in the WAL":  {intact("a", 15, func(c *Copy) { c.Pending, c.LastWrite = 2, c.Applied+2 }), 7},
 		"a damaged database": {Copy{Pending: -1, LastWrite: 53}, 8},
 	} {
 		if got := first.Recount([]Copy{c.last}, 0).Revisions(); got != c.want {

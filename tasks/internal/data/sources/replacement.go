@@ -22,8 +22,9 @@ type Copy struct {
 	// Of the WAL. End is zero if that cannot be read.
 	End            world.WALEnd `play:"end"`
 	IsWALCut       bool         `play:"wal_cut"`    // it ends before the database, and so is of no use
-	Pending        int64        `play:"pending"`    // as in world.Remains
-	LastWrite      uint64       `play:"last_write"` // as in world.Remains
+	Pending        int64        `play:"pending"`    // how many of its writes the database lacks, at most; -1 if that is not known
+	Missed         int64        `play:"missed"`     // those of them that the database counts as applied
+	LastWrite      uint64       `play:"last_write"` // the last index that may have raised the revision
 	LastAuthChange uint64       `play:"last_auth_change"`
 	LastV2Write    uint64       `play:"last_v2_write"`
 
@@ -71,14 +72,6 @@ type Kept struct {
 	Caveat string
 }
 
-// findReach also takes a database that is known from elsewhere.
-func findReach(copies []Copy, known Progress) world.Reach {
-	all := lists.Map(copies, func(c Copy) world.Remains {
-		return world.Remains{Readable: c.Revision > 0, Revision: c.Revision, Applied: c.Applied, Pending: c.Pending, LastWrite: c.LastWrite}
-	})
-	return world.FindReach(append(all, world.Remains{Readable: true, Revision: known.Revision, Applied: known.Applied}))
-}
-
 // listReplayed returns the copies as they are known once the WAL of the kept host is replayed. That shows which entries
 // make a revision, and replaces what a damaged database says.
 func (r Replacement) listReplayed(k Kept) []Copy {
@@ -89,7 +82,7 @@ func (r Replacement) listReplayed(k Kept) []Copy {
 	}
 	c := &copies[i]
 	c.Revision, c.Applied = k.Files.Revision, k.Files.Applied
-	c.Pending = int64(max(c.LastWrite, c.Applied) - c.Applied)
+	c.Pending, c.Missed = int64(max(c.LastWrite, c.Applied)-c.Applied), 0
 	c.End.Index, c.IsWALCut = max(c.End.Index, c.Applied), false
 	if k.MemberID != "" {
 		c.MemberIDs = lists.AppendNew(slices.Clone(c.MemberIDs), k.MemberID)

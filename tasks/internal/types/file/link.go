@@ -22,7 +22,7 @@ func linkType() *engine.Type {
 	return engine.Define(engine.Spec[linkArgs, linkState, linkResults]{
 		Name: "upload_link",
 		Doc: "Measures whether the link of this machine is the bottleneck for an upload to several hosts. It sends up to 21 MiB of random data to " +
-			"the first host, and then to all at once. A small file needs no measurement. A run keeps the answer of its plan.",
+			"the first host, and if that is slow, to all at once. A small file needs no measurement. A run keeps the answer of its plan.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Usual: engine.Usual{Seconds: 0.1},
 		Observe: observeLink, Report: reportLink, Plan: planLink,
 	})
@@ -39,8 +39,9 @@ type linkResults struct {
 
 // linkState is zero if nothing was measured.
 type linkState struct {
-	Rate       float64 `json:"rate"`        // in bytes a second, to all hosts together
-	SecondsOne float64 `json:"seconds_one"` // that the file takes to one host
+	IsFast     bool    `json:"fast,omitempty"` // so fast for this file that the other fields were not measured
+	Rate       float64 `json:"rate"`           // in bytes a second, to all hosts together
+	SecondsOne float64 `json:"seconds_one"`    // that the file takes to one host
 	SecondsAll float64 `json:"seconds_all"`
 	Failure    string  `json:"failure,omitempty"` // why it could not be measured
 }
@@ -80,11 +81,16 @@ func measureLink(ctx context.Context, l engine.Look, a linkArgs) (s linkState, e
 		return s, err
 	}
 	l.Say("measuring the link to %s", a.Hosts[0])
-	one, err := measureRate(ctx, l, a.Hosts[:1])
-	each := one
-	if err == nil && one < fastLink {
-		each, err = measureRate(ctx, l, a.Hosts)
+	// Above this rate, the copies for the other hosts cannot take long enough.
+	enough := min(fastLink, bytes*float64(len(a.Hosts)-1)/leastGain.Seconds())
+	sendTo := func(hosts []string) sender {
+		return func(bytes int) (time.Duration, error) { return timeSending(ctx, l, hosts, bytes) }
 	}
+	one, err := measureRate(sendTo(a.Hosts[:1]), enough)
+	if err != nil || one >= enough {
+		return linkState{IsFast: true}, err
+	}
+	each, err := measureRate(sendTo(a.Hosts), enough)
 	return linkState{Rate: each * float64(len(a.Hosts)), SecondsOne: bytes / one, SecondsAll: bytes / each}, err
 }
 
@@ -115,17 +121,20 @@ func estimateSent(path string) (float64, error) {
 	return float64(info.Size()) * float64(packed) / (samples * sampleSize), nil
 }
 
-// measureRate returns the bytes a second that each of the hosts gets, while all get data. The amount grows until its
-// time stands out from that of the round trip.
-func measureRate(ctx context.Context, l engine.Look, hosts []string) (rate float64, err error) {
+// sender sends so many bytes to each of some hosts, and returns how long that took.
+type sender func(bytes int) (time.Duration, error)
+
+// measureRate returns the bytes a second that each host gets. The amount grows until its time stands out from that of the
+// round trip, or the rate is enough even with the round trip.
+func measureRate(send sender, enough float64) (rate float64, err error) {
 	const first, last, longEnough = 256 << 10, 16 << 20, 300 * time.Millisecond
-	roundTrip, err := timeSending(ctx, l, hosts, 16)
+	roundTrip, err := send(16)
 	for bytes := first; err == nil && bytes <= last; bytes *= 4 {
 		var took time.Duration
-		took, err = timeSending(ctx, l, hosts, bytes)
-		took = max(took-roundTrip, time.Microsecond)
-		rate = float64(bytes) / took.Seconds()
-		if took > longEnough {
+		took, err = send(bytes)
+		sending := max(took-roundTrip, time.Microsecond)
+		rate = float64(bytes) / sending.Seconds()
+		if sending > longEnough || float64(bytes)/took.Seconds() >= enough {
 			break
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 func TestSlowLink(t *testing.T) {
@@ -20,6 +21,26 @@ func TestSlowLink(t *testing.T) {
 	} {
 		if got := c.link.isSlow(); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestMeasureRate(t *testing.T) {
+	for name, c := range map[string]struct {
+		rate, enough float64
+		mostSent     int
+	}{
+		"200 Mbit/s, a small file": {25e6, 9e6, 6 << 20},
+		"200 Mbit/s, a large file": {25e6, fastLink, 22 << 20},
+		"8 Mbit/s":                 {1e6, 9e6, 2 << 20},
+	} {
+		sent := 0
+		got, err := measureRate(func(bytes int) (time.Duration, error) {
+			sent += bytes
+			return 100*time.Millisecond + time.Duration(float64(bytes)/c.rate*float64(time.Second)), nil
+		}, c.enough)
+		if err != nil || got < 0.99*c.rate || got > 1.01*c.rate || sent > c.mostSent {
+			t.Errorf("%s: got %.0f bytes a second and %v, after sending %d bytes", name, got, err, sent)
 		}
 	}
 }

@@ -49,6 +49,7 @@ type clusterResults struct {
 	Serving     []string `play:"serving" doc:"Names of the voters that answered a linearizable read, which needs a quorum."`
 	Healthy     []string `play:"healthy" doc:"Names of the members that are healthy."`
 	Problems    []string `play:"problems" doc:"Problems of a cluster that has a quorum, and how to solve them."`
+	Alarms      []string `play:"alarms" doc:"The alarms that the members report, as \"name: NOSPACE\"."`
 	ClusterID   string   `play:"cluster_id" doc:"The ID of the cluster that answers, hex; empty if none does."`
 	Revision    int64    `play:"revision" doc:"The highest revision of the members that answer; 0 if none does."`
 	Applied     uint64   `play:"applied" doc:"The last raft index that the member with this revision has applied."`
@@ -79,7 +80,7 @@ func observeCluster(ctx context.Context, l engine.Look, a clusterArgs) (s observ
 func reportCluster(_ clusterArgs, s observation) clusterResults {
 	r := clusterResults{
 		Quorum: s.quorumState() == world.QuorumServes, ClusterID: s.Cluster.ID, Version: s.Cluster.Version, Revision: s.revision(),
-		Credentials: s.Credentials,
+		Credentials: s.Credentials, Alarms: lists.Map(s.Cluster.Alarms, s.Cluster.DescribeAlarm),
 	}
 	for i, h := range s.Hosts {
 		if s.Units[i].LogElsewhere {

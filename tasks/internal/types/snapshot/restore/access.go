@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -24,11 +25,8 @@ func Access() *engine.Type {
 }
 
 type accessArgs struct {
-	AuthEnabled   *bool             `play:"auth_enabled" doc:"The result of etcd_snapshot_status." default:"the snapshot is yet to be taken of the old cluster"`
-	UserNames     []string          `play:"user_names,nosecret" doc:"The result of etcd_snapshot_status." default:"none"`
-	LoginProblem  string            `play:"login_problem,nosecret" doc:"The result of etcd_snapshot_status." default:"none"`
-	LoginMismatch accounts.Mismatch `play:"login_mismatch" doc:"The result of etcd_snapshot_status." default:"not known"`
-	OldHosts      []string          `play:"old_hosts,nosecret" doc:"The names of the hosts with an intact database of the old cluster. The one with the most recent users counts." default:"none"`
+	Accounts *accounts.Summary `play:"accounts,nosecret" doc:"The result of etcd_snapshot_status." default:"the snapshot is yet to be taken of the old cluster"`
+	OldHosts []string          `play:"old_hosts,nosecret" doc:"The names of the hosts with an intact database of the old cluster. The one with the most recent users counts." default:"none"`
 }
 
 type accessState struct {
@@ -44,12 +42,8 @@ func observeAccess(ctx context.Context, l engine.Look, a accessArgs) (s accessSt
 		return s, err
 	}
 	old := s.Present.Summary
-	switch {
-	case a.AuthEnabled != nil:
-		snapshot := accounts.Summary{IsEnabled: *a.AuthEnabled, Users: a.UserNames, LoginProblem: a.LoginProblem, Mismatch: a.LoginMismatch}
-		s.Decision = accounts.Restore().Decide(l.Cluster.Auth.Username, snapshot, old)
-	case old != nil:
-		s.Decision = accounts.Restore().Decide(l.Cluster.Auth.Username, *old, old)
+	if snapshot := cmp.Or(a.Accounts, old); snapshot != nil {
+		s.Decision = accounts.Restore().Decide(l.Cluster.Auth.Username, *snapshot, old)
 	}
 	if s.Refusal != "" {
 		return s, errors.New(s.Refusal)

@@ -56,23 +56,19 @@ type statusResults struct {
 	LoginProblem string   `play:"login_problem" doc:"Why a cluster restored from the snapshot would refuse the inventory's user and password; empty if it would not."`
 	LoginUnused  bool     `play:"login_unused" doc:"Whether the inventory has a user, while authentication is off in the snapshot."`
 	Users        int64    `play:"users" doc:"The number of etcd users in the snapshot."`
-	UserNames    []string `play:"user_names" doc:"The names of these users."`
 	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full TTL."`
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
 	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
 
-	LoginMismatch accounts.Mismatch    `play:"login_mismatch" doc:"Whether the password of the inventory's user differs in the snapshot, and whether that user lacks the role root."`
-	Members       []dbcheck.MemberURLs `play:"members" doc:"The peer_urls and client_urls of each member of the snapshot's cluster."`
+	Accounts accounts.Summary     `play:"accounts" doc:"The users in the snapshot, and how they differ from the inventory. Pass it to etcd_restore_access."`
+	Members  []dbcheck.MemberURLs `play:"members" doc:"The peer_urls and client_urls of each member of the snapshot's cluster."`
 }
 
 type statusState struct {
 	dbcheck.Contents
-	Database     string            `json:"database,omitempty"` // as in statusAnswer
-	LoginProblem string            `json:"login_problem,omitempty"`
-	Mismatch     accounts.Mismatch `json:"mismatch,omitzero"`
-	LoginUnused  bool              `json:"login_unused,omitempty"`
-
-	UserNames []string `json:"user_names,omitempty"`
+	Database    string           `json:"database,omitempty"` // as in statusAnswer
+	Accounts    accounts.Summary `json:"accounts,omitzero"`
+	LoginUnused bool             `json:"login_unused,omitempty"`
 }
 
 func checkStatus(a statusArgs) error { return snapfile.CheckVersion(a.ServerVersion) }
@@ -96,10 +92,9 @@ func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusSt
 	if err != nil {
 		return c, err
 	}
-	access := accounts.Summarize(l.Cluster, read.Accounts)
 	c = statusState{
-		Contents: read.Contents, Database: read.Database, UserNames: access.Users,
-		LoginProblem: access.LoginProblem, Mismatch: access.Mismatch, LoginUnused: !read.Auth && l.Cluster.Auth.Username != "",
+		Contents: read.Contents, Database: read.Database,
+		Accounts: accounts.Summarize(l.Cluster, read.Accounts), LoginUnused: !read.Auth && l.Cluster.Auth.Username != "",
 	}
 	return c, snapfile.CheckServerFits(c.Version, plans.ValueOr(a.ServerVersion, ""))
 }
@@ -145,8 +140,7 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
 		Path: cmp.Or(c.Database, a.Path), SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, Applied: c.Applied, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
-		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
-		UserNames: append([]string{}, c.UserNames...), LoginMismatch: c.Mismatch,
+		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, Accounts: c.Accounts, LoginProblem: c.Accounts.LoginProblem, LoginUnused: c.LoginUnused,
 	}
 }
 
