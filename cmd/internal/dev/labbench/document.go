@@ -114,7 +114,7 @@ etcdplay also plans, checks the quorum before each change, keeps a run journal, 
 - etcdplay and the script take turns, each from the same state. No host has a copy of etcdplay at the
   beginning. The time is that of the whole command, as the median of its rounds.
 - In a restore, all members are stopped and have their old data, and the snapshot is on the operator's machine.
-- In a recovery of the quorum, all members are stopped, and two have lost their WAL. The jobs with 2 GB have
+- In a recovery of the quorum, one member runs, and two have lost their data. The jobs with 2 GB have
   keys like those of Kubernetes, which compress about 5 to 1.
 - In the part compare, no database is in the page cache, so each host reads a snapshot of its member. Sending that takes etcd about as much
   processor time as the whole script of the check takes. Here, three hosts share two processors, so three snapshots at once take about three times as long.

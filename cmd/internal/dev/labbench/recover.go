@@ -11,28 +11,32 @@ import (
 	"time"
 )
 
-// measureRecover continues with the data of the first member, after the other two have lost their WAL. A tenth of the
-// data shows whether the time grows faster than the data.
+// measureRecover continues with the data of the first member, after the other two have lost theirs.
 func (c *cluster) measureRecover(ctx context.Context, s setup) (jobs []job, err error) {
 	defer func() { err = errors.Join(err, c.clearHosts()) }()
-	for _, mb := range []int{s.OutageMB, s.OutageMB / 10} {
-		t, err := c.prepareOutage(ctx, s, mb)
-		if err != nil {
-			return nil, err
-		}
-		t.Title, t.Script = "recover the quorum with "+t.Title, "recover.sh"
-		t.Args = s.args("run", "recover-quorum-v3", "--yes", "--confirm", "lose 0 revisions")
-		const loseWAL = "rm -r /var/lib/etcd/member/wal"
-		if err := errors.Join(c.onAll("systemctl stop etcd-member", ""), c.on(2, loseWAL, ""), c.on(3, loseWAL, "")); err != nil {
-			return nil, err
-		}
-		j, err := t.over(near, s.rounds(3)).run(ctx, c, s)
-		if err != nil {
-			return nil, err
-		}
-		jobs = append(jobs, j)
+	t, err := c.prepareOutage(ctx, s, s.OutageMB)
+	if err != nil {
+		return nil, err
 	}
-	return jobs, nil
+	t.Title, t.Script, t.Watch = "recover the quorum with "+t.Title, "recover.sh", s.watchRecovery
+	t.Args = s.args("run", "recover-quorum-v3", "--yes", "--confirm", "lose 0 revisions")
+	t.Before = func(ctx context.Context) error {
+		const loseData = "systemctl kill -s KILL etcd-member; systemctl stop etcd-member; systemctl reset-failed etcd-member; rm -rf /var/lib/etcd/member"
+		const stepDown = 6 * time.Second // until the first member knows that it has no quorum
+		return errors.Join(c.on(2, loseData, ""), c.on(3, loseData, ""), c.onAll("true"+forget, ""), c.configure("sync"), rest(ctx, stepDown))
+	}
+	t.After = func(ctx context.Context, _ *round) error {
+		return c.allServeWith(ctx, historyKeys+s.OutageMB*kubernetesKeysPerMB)
+	}
+	return c.runAll(ctx, s, t.over(near, s.rounds(3)), t.over(slow, s.rounds(1)))
+}
+
+// watchRecovery also notes when the first member serves.
+func (s setup) watchRecovery(ctx context.Context, r *round) {
+	var watching sync.WaitGroup
+	watching.Go(func() { r.Outage = watchOutage(ctx) })
+	s.watchMemory(ctx, r)
+	watching.Wait()
 }
 
 // measureFromBackup restores a backup of etcdplay, which is compressed, from a directory of the operator's machine.
@@ -51,12 +55,7 @@ func (c *cluster) measureFromBackup(ctx context.Context, s setup) (jobs []job, e
 	if err := c.onAll("systemctl stop etcd-member", ""); err != nil {
 		return nil, err
 	}
-	t.Watch = func(ctx context.Context, r *round) {
-		var watching sync.WaitGroup
-		watching.Go(func() { r.Outage = watchOutage(ctx) })
-		s.watchMemory(ctx, r)
-		watching.Wait()
-	}
+	t.Watch = s.watchRecovery
 	return c.runAll(ctx, s, t.over(near, s.rounds(3)), t.over(slow, s.rounds(1)))
 }
 

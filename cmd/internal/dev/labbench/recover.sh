@@ -1,20 +1,30 @@
 #!/bin/bash
-# recover.sh: builds a new cluster from the database on the first host, which is read once for the other two.
-# shellcheck disable=SC1091,SC2154 # the two files set the variables
+# recover.sh: follows etcd's guide. It keeps a copy of the first member's data, forces a new cluster there, and adds the others.
+# shellcheck disable=SC1091,SC2154 # ssh.sh sets the variables
 . "$(dirname "$0")/ssh.sh"
-. "$(dirname "$0")/rebuild.sh"
-db=/var/lib/etcd/member/snap/db
-stop() { on "$1" systemctl stop etcd-member; }
-on_all stop
-mkfifo "$tmp/second" "$tmp/third"
-on "${hosts[0]}" "$(rebuild "${hosts[0]}" $db --skip-hash-check)" &
-started+=($!)
-on "${hosts[1]}" "$(receive "${hosts[1]}" --skip-hash-check)" <"$tmp/second" &
-started+=($!)
-on "${hosts[2]}" "$(receive "${hosts[2]}" --skip-hash-check)" <"$tmp/third" &
-started+=($!)
-on "${hosts[0]}" cat $db | tee "$tmp/second" >"$tmp/third"
-await
-replace() { on "$1" "$swap"; }
-on_all replace
-start_all
+survivor=${hosts[0]}
+ask="/opt/etcd/etcdctl --endpoints=http://$survivor:2379 --command-timeout=20s"
+dropins=systemd/system/etcd-member.service.d
+
+on "$survivor" "set -e
+	systemctl stop etcd-member
+	cp -a /var/lib/etcd /var/lib/etcd.before-script
+	mkdir -p /run/$dropins
+	printf '[Service]\\nEnvironment=ETCD_FORCE_NEW_CLUSTER=true\\n' >/run/$dropins/98-force.conf
+	systemctl daemon-reload
+	systemctl start etcd-member
+	rm /run/$dropins/98-force.conf
+	systemctl daemon-reload"
+
+for address in "${hosts[@]:1}"; do
+	added=$(on "$survivor" "until $ask member add demo-etcd-${address##*.} --learner --peer-urls=http://$address:2380 2>/dev/null; do sleep 0.1; done")
+	id=$(awk '/^Member/ {print $2}' <<<"$added")
+	eval "$(grep '^ETCD_' <<<"$added")"
+	on "$address" "set -e
+		sed -i -E 's|(--initial-cluster=)[^ ]*|\\1$ETCD_INITIAL_CLUSTER|; s|(--initial-cluster-state=)[^ ]*|\\1existing|' /etc/$dropins/*.conf
+		systemctl daemon-reload
+		systemctl start --no-block etcd-member
+		until /opt/etcd/etcdctl --endpoints=http://$address:2379 --dial-timeout=1s get x --consistency=s >/dev/null 2>&1; do sleep 0.1; done
+		until $ask member promote $id >/dev/null 2>&1; do sleep 0.1; done"
+done
+on "$survivor" "$healthy"

@@ -125,7 +125,11 @@ func (c *cluster) newRestoreTurns(s setup, keys int) turns {
 
 // allHave is nil if each member is of a restored cluster, and has so many keys.
 func (c *cluster) allHave(ctx context.Context, keys int) error {
-	if err := errors.Join(c.onAll("test -d /var/lib/etcd.before-*/member", ""), c.allServeAgain(ctx)); err != nil {
+	return errors.Join(c.onAll("test -d /var/lib/etcd.before-*/member", ""), c.allServeWith(ctx, keys))
+}
+
+func (c *cluster) allServeWith(ctx context.Context, keys int) error {
+	if err := c.allServeAgain(ctx); err != nil {
 		return err
 	}
 	for n := 1; n <= 3; n++ {
