@@ -43,7 +43,7 @@ mutants drill reversible races-tasks kills-engine bench bench-fleet: export ETCD
 mutants: etcds ## whether the tests catch each bug of testdata/mutants; BUG=LIST/regexp chooses
 	ETCDPLAY_ETCDS=$(ETCDS) $(GO) test -vet=off -count=1 -v -timeout 2h -run 'TestMutants/$(BUG)' ./cmd/internal/e2e/mutanttest
 
-drill: etcds ## the one drill that DRILL describes
+drill: etcds ## the drills that DRILL describes, one in each line
 	@test -n '$(DRILL)' || { echo "DRILL is not set; make test-all ONLY=drills runs all drills"; exit 2; }
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_DRILL='$(DRILL)' $(GO) test -vet=off -count=1 -v -run TestSample ./cmd/internal/e2e/drilltest
 

@@ -1,3 +1,11 @@
+# Continues a cluster that has lost its quorum for good, on the host of the member with the most recent data.
+#   1. Stop and mask all members that can be reached, and compare their data.
+#   2. On the survivor, copy the database, apply the whole WAL, and record all old members as removed.
+#   3. Start the survivor alone. Clients can write again.
+#   4. Add the other hosts, one at a time. They copy the data from the survivor.
+#
+# The cluster keeps its ID. A lost host that comes back learns from any member that it was removed, and exits.
+# The old data stays on each host as DATA_DIR.before-RUN. Steps 2 to 4 are those of restore-v3, with keep_cluster.
 playbook "recover-quorum-v3" {
   language    = 1
   version     = "1.0.0"
@@ -5,7 +13,7 @@ playbook "recover-quorum-v3" {
 }
 
 headline {
-  text     = "build a new cluster from the data of one surviving member; writes that it lacks are lost${local.raising}${local.remarks}"
+  text     = "continue with the database and the WAL of one surviving member${local.growing}; writes that it lacks are lost${local.raising}${local.remarks}"
   way_back = "the old data is set aside, not deleted"
 }
 
@@ -14,8 +22,14 @@ include "recovery/survivor" {}
 
 locals {
   recovered = task.restore
-  raising   = var.keep_revision || var.revision_bump > 0 ? "" : "; the revision is raised"
+  growing   = var.grow ? ", which serves first, and then add the others" : ", as a new cluster"
+  raising   = var.keep_revision || var.revision_bump > 0 ? "" : "; the revision is raised unless nothing is lost"
   hosts     = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
+
+  # The survivor comes first. If it is not among the hosts, its data is restored on these.
+  survivor     = host[task.best.host]
+  keep_cluster = var.grow && (var.hosts == null || contains(local.hosts[*].name, task.best.host))
+  others       = [for h in local.hosts : h if h.name != task.best.host]
 
   version_to_install = task.host_needs.version
 
@@ -82,6 +96,7 @@ phase "choose" {
   task "etcd_survivor" "best" {
     host           = var.survivor == null ? null : var.survivor.name
     even_if_behind = var.even_if_behind
+    copies         = [for d in task.left : d.copy]
     databases = { for name, d in task.left : name => {
       whole      = d.usable || (d.whole && name == local.named_survivor)
       revision   = d.revision
@@ -120,26 +135,26 @@ phase "choose" {
   }
 }
 
-# The survivor's database is used as a snapshot without a checksum. Writes that are only in its WAL are lost.
 phase "restore" {
-  description = "Restore the survivor's database for a new cluster."
+  description = "Continue with the survivor's data, and add the other hosts."
 
   task "playbook" "restore" {
     source = "restore-v3.hcl"
     with = {
-      snapshot               = "${cluster.on[task.best.host].data_dir}/member/snap/db"
-      snapshot_on            = [for h in cluster.members : h if h.name == task.best.host][0]
-      snapshot_from_data_dir = true
-      lost                   = var.lost
-      lost_members           = var.lost_members
-      hosts                  = var.hosts
-      grow                   = var.grow
-      even_if_alarm          = var.even_if_alarm
-      quarantine             = var.quarantine
-      revision_bump          = var.revision_bump
-      keep_revision          = var.keep_revision
-      prepare_hosts          = false
-      form_timeout           = var.form_timeout
+      snapshot      = cluster.on[task.best.host].data_dir
+      snapshot_on   = local.survivor
+      keep_cluster  = local.keep_cluster
+      lost          = var.lost
+      lost_members  = var.lost_members
+      hosts         = local.keep_cluster ? concat([local.survivor], local.others) : var.hosts
+      grow          = var.grow
+      even_if_alarm = var.even_if_alarm
+      quarantine    = var.quarantine
+      revision_bump = var.revision_bump
+      keep_revision = var.keep_revision
+      go_back       = false
+      prepare_hosts = false
+      form_timeout  = var.form_timeout
     }
   }
 }

@@ -96,6 +96,11 @@ variable "go_back" {
   description = "Return to the old cluster if it was serving and the restored cluster does not form. With false, a failed run leaves the hosts as they are, and can be resumed."
 }
 
+variable "keep_cluster" {
+  default     = false
+  description = "Set by recover-quorum-v3. The snapshot is the data directory of the first host, where its cluster continues with the same ID. The other hosts then join."
+}
+
 # var.hosts restores on fewer hosts, and var.quarantine keeps clients out until the cluster is verified.
 # var.revision_bump and var.keep_revision decide about the first revision. var.form_timeout limits the start.
 # A refusal says when you need var.lost_members, var.even_if_other or var.even_if_alarm.
@@ -104,6 +109,7 @@ include "recovery/rare-options" {}
 # local.tests says that the snapshot gets a test restore, and local.unhashed that it lacks etcd's own checksum.
 # local.bump is added to its revision; local.raises says that
 # this number is derived from the time, as local.index always is. local.remarks tells the operator what else changes.
+# local.renews_leases gives the leases new IDs. local.needs_no_raise says that keep_cluster provably loses nothing.
 include "restore-v3/method" {}
 
 headline {
@@ -118,12 +124,13 @@ locals {
 
   # Some hosts are restored from the snapshot, and the others join afterwards.
   hosts    = coalesce(var.hosts, local.reachable)
-  grows    = coalesce(var.grow, task.link.slow, false)
+  grows    = var.keep_cluster || coalesce(var.grow, task.link.slow, false)
   restored = local.grows ? slice(local.hosts, 0, 1) : local.hosts
   joining  = local.grows ? slice(local.hosts, 1, length(local.hosts)) : slice(local.hosts, 0, 0)
 
   initial_cluster = etcd::initial_cluster(local.restored)
-  token           = etcd::new_token(cluster.token, run.id)
+  token           = var.keep_cluster ? cluster.token : local.new_token
+  new_token       = etcd::new_token(cluster.token, run.id)
   file            = "${cluster.data_dir}.snapshot-${run.id}.db"
   new_data        = "${cluster.data_dir}.restored-${run.id}"
   old_data        = "${cluster.data_dir}.before-${run.id}"
@@ -164,9 +171,12 @@ phase "evidence" {
   # Gets the snapshot, and reads it. local.named is the source that the variables name, and local.from the one that is used.
   # task.fetch gets a backup, and task.salvage salvages.
   # local.offered describes a snapshot that exists already; local.is_sent_from_here says that this machine has it.
-  # local.saver has the host for a new one. local.found is the snapshot in either case, on the host local.sender.
+  # If local.saves, local.saver has the host for a new one. local.found is the snapshot in either case, on the host local.sender.
   # local.alarms has its alarms, and local.next_server is the etcd version that will run.
   include "restore-v3/source" {}
+
+  # With keep_cluster, local.old_cluster has the IDs that the cluster has had, and local.keeps_wal says that the WAL is usable.
+  include "restore-v3/survivor" {}
 
   # task.loss counts the writes that the snapshot lacks, as `etcdplay check` does, and words the question.
   include "restore-v3/loss" {}
@@ -195,7 +205,7 @@ phase "prepare" {
 
   # 3. etcdctl snapshot save
   task "etcd_snapshot_save" "save" {
-    when     = local.from.is_new
+    when     = local.saves
     on       = local.from.is_new ? local.saver[0] : localhost
     endpoint = local.from.is_new ? local.saver[0].member.client_urls[0] : cluster.endpoints[0]
     path     = local.file
@@ -208,7 +218,7 @@ phase "prepare" {
   include "restore-v3/folders" {}
 
   task "upload" "send" {
-    when      = target.name != local.sender || !local.from.is_new
+    when      = !var.keep_cluster && (target.name != local.sender || !local.from.is_new)
     from      = local.found.path
     from_host = local.sender
     path      = local.file
@@ -226,18 +236,20 @@ phase "prepare" {
   }
 
   # 4. etcdctl snapshot restore. The copy that was sent becomes the database.
+  # With keep_cluster, this copies the member's database instead, and lets a private etcd apply the whole WAL.
   task "etcd_snapshot_restore" "restore" {
-    snapshot              = local.file
+    snapshot              = var.keep_cluster ? local.found.path : local.file
+    continues             = var.keep_cluster ? local.old_cluster : null
     consume               = task.send[target.name].status == "ok"
     data_dir              = local.inside[target.name] ? local.new_data_inside : local.new_data
     wal_dir               = local.wal_dirs[target.name]
     name                  = target.member.name
     peer_urls             = target.member.peer_urls
     initial_cluster       = local.initial_cluster
-    initial_cluster_token = local.token
+    initial_cluster_token = local.new_token
     revision_bump         = local.bump
     mark_compacted        = local.bump > 0
-    renew_leases          = !var.keep_revision
+    renew_leases          = local.renews_leases
     raft_index            = local.index
     users_from            = task.access.users_from
     set_login             = task.access.set_login
@@ -247,7 +259,7 @@ phase "prepare" {
     timeout               = "2h"
 
     precondition {
-      condition     = length(local.joining) == 0 || length(local.alarms) == 0
+      condition     = length(local.joining) == 0 || length(local.alarms) == 0 || var.keep_cluster
       error_message = "The snapshot has an alarm (${join(", ", local.alarms)}), and no member can join a cluster that has one. Leave out grow."
     }
   }
@@ -308,7 +320,10 @@ phase "replace" {
   }
 
   # If you have typed a text such as "lose 12 revisions", this fails if the old cluster has accepted more writes by now.
-  task "etcd_loss_check" "no_more_is_lost" { lost = local.lost }
+  task "etcd_loss_check" "no_more_is_lost" {
+    lost      = local.lost
+    keeps_all = local.needs_no_raise
+  }
 
   # 5. to 7. The old data is set aside, and the restored data takes its place.
   # A resumed run asks again if clients have written during its interruption.
@@ -321,6 +336,8 @@ phase "replace" {
     lost            = local.lost
     lost_members    = var.lost_members
     endpoints       = var.quarantine ? local.endpoints : null
+    keeps_v2        = local.keeps_wal
+    keeps_all       = local.needs_no_raise
   }
 
   # Move the old data aside also on hosts that join later, and on hosts that no longer run a member.

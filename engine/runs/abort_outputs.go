@@ -34,7 +34,7 @@ func (r *runner) findLiveIdentity(ctx context.Context) map[string]cty.Value {
 		return nil
 	}
 	live := r.surveyQuietly(ctx)
-	if !live.Known || live.ID == r.state.Began {
+	if !live.Known || r.state.IsOldCluster(&live) {
 		return nil
 	}
 	for _, outputs := range slices.Backward(r.identities) { // a caller ends after the playbooks that it calls

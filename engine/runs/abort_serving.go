@@ -22,10 +22,13 @@ func (r *runner) describeServing(ctx context.Context) string {
 		return "No cluster serves now, as far as this machine can see. To find out how to go on: " + advice.Inline("check")
 	}
 	switch {
-	case live.ID == r.state.Began || (r.state.Began == "" && isRolledBack):
+	case r.state.IsOldCluster(&live) || (r.state.Began == "" && isRolledBack):
 		return fmt.Sprintf("The old cluster %s serves, with the data from before this run.", live.ID)
 	case isRolledBack || r.outside.TakenOverBy != nil || r.outside.RepeatedBy != "":
 		return fmt.Sprintf("Cluster %s serves. It is not the cluster from before this run.", live.ID)
+	}
+	if hadQuorum := r.state.Own != nil; !hadQuorum { // so there is no way back
+		return fmt.Sprintf("The restored cluster %s serves, and the abort has kept it. To add any members that it lacks: %s", live.ID, advice.Inline("repair"))
 	}
 	return fmt.Sprintf("The restored cluster %s serves: the abort has not rolled the restore back. To return to the old cluster: %s",
 		live.ID, advice.Run("undo-restore", "run="+r.env.Identity.ID))

@@ -75,7 +75,8 @@ func (r *runner) expectMembers() error {
 	case !ok && (!c.Known || c.ID == "" || r.state.Began != ""):
 		return nil
 	case !ok:
-		return r.record(history.FoundLine{T: "found", Cluster: c.ID, At: r.env.now()})
+		ids := lists.Map(c.Members, func(m world.Member) string { return m.ID })
+		return r.record(history.FoundLine{T: "found", Cluster: c.ID, Members: ids, At: r.env.now()})
 	}
 	return r.record(history.ClusterLine{T: "cluster", MembersLine: l, At: r.env.now()})
 }

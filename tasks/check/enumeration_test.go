@@ -179,7 +179,7 @@ func (all rules) checkOutage(c incident) {
 			all.forbid(c, "a recovery although the backup has more", c.backup > best)
 			var survivor rune
 			var revision int64
-			_, err := fmt.Sscanf(r.Cost, "You lose all writes that are not in the database on %c, which has revision %d.", &survivor, &revision)
+			_, err := fmt.Sscanf(r.Cost, "You lose all writes that are not in the database on %c, which has revision %d", &survivor, &revision)
 			all.forbid(c, "another survivor than the best", err != nil || revision != best || c.hosts[survivor-'a'].revision != best)
 		case "start-member":
 			waiting := c.count(func(s hostState) bool { return s.runs && s.revision < best })

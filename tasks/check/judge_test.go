@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/factstest"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/flaws"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/trust"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
@@ -136,6 +137,18 @@ func TestJudge(t *testing.T) {
 				f.Cluster, f.Members, f.Hosts = world.Cluster{Why: "the endpoints belong to different clusters", ID: "c1"}, nil, nil
 			},
 			want: "critical several-clusters cluster", verdict: "etcd prod is more than one cluster.",
+		},
+		"removed members serve beside the recovered one": {
+			change: func(f *fixture) {
+				var old []memberlist.Member
+				for i, m := range f.Cluster.Members {
+					f.InventoryHosts[i].Member.PeerURLs = m.PeerURLs
+					old = append(old, memberlist.Member{PeerURLs: m.PeerURLs})
+				}
+				f.Cluster, f.Members = world.Cluster{Why: "more than one cluster is running", ID: "c1", Split: true}, nil
+				f.Instances = []facts.Instance{{Members: old, Hosts: []string{"b", "c"}}, {Members: old[:1], Hosts: []string{"a"}}}
+			},
+			want: "critical several-clusters cluster", cause: "The cluster was recovered on a, which has removed the members on b and c.",
 		},
 		"another cluster": {
 			change: func(f *fixture) {

@@ -73,8 +73,8 @@ func (o *modelOutage) addDisk(host *facts.Host, disk modelDisk, fault int, isInt
 		}
 	}
 	switch {
-	case isIntact:
-		o.content[host.Name] = stored
+	case isIntact: // a recovery applies its WAL
+		o.content[host.Name] = disk.listWrites(len(disk.wal))
 	case fault == losesAll:
 		host.NoData, host.Data = true, nil
 		return

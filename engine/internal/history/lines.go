@@ -261,6 +261,7 @@ type GoneLine struct {
 type FoundLine struct {
 	T       string    `json:"t"` // "found"
 	Cluster string    `json:"cluster"`
+	Members []string  `json:"members,omitempty"` // the IDs that the members have listed
 	At      time.Time `json:"at"`
 }
 

@@ -50,6 +50,7 @@ type State struct {
 	Members      *MembersLine       // what the run expects; nil if nothing
 	Own          owned              // the members that the run found at its beginning or added
 	Began        string             // the ID of the cluster that the run began with; "" if it is not known
+	beganWith    []string           // the IDs of its members, if it had no quorum then
 	Replaced     bool               // the run has replaced that cluster by another one
 	Elsewhere    []string           // endpoints of the new cluster, beside the inventory's
 	WayBack      WayBackLine        // the last one
@@ -229,7 +230,7 @@ func (f *State) AddLine(p json.RawMessage) error {
 			f.setExpectedMembers(&l.MembersLine)
 		})
 	case "found":
-		return DecodeLine(p, func(l FoundLine) { f.Began = l.Cluster })
+		return DecodeLine(p, func(l FoundLine) { f.Began, f.beganWith = l.Cluster, l.Members })
 	case "loop":
 		return DecodeLine(p, func(l LoopLine) {
 			f.Loops[l.Task] = append([]string{}, l.Keys...)

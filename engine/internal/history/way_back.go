@@ -60,8 +60,14 @@ func (f *State) addWayBack(l WayBackLine) {
 
 // ServesOldCluster reports whether c is the cluster that the run has replaced, and has a quorum again.
 func (f *State) ServesOldCluster(c *world.Cluster) bool {
-	live, serves := SeenMembers(c)
-	return f.Replaced && serves && live.Cluster == f.Began
+	_, serves := SeenMembers(c)
+	return f.Replaced && serves && f.IsOldCluster(c)
+}
+
+// IsOldCluster reports whether c is the cluster that the run began with. A recovery keeps its ID, but none of its members.
+func (f *State) IsOldCluster(c *world.Cluster) bool {
+	isListed := func(id string) bool { return c.Member(id) != nil }
+	return c.ID == f.Began && (len(f.beganWith) == 0 || slices.ContainsFunc(f.beganWith, isListed))
 }
 
 // HasWayBackFailed reports whether this process is an abort whose way back has failed.

@@ -16,8 +16,8 @@ variable "lost" {
 }
 
 variable "grow" {
-  default     = false
-  description = "Restore only the first host, then add the others one at a time. Otherwise all are restored in parallel from the same snapshot, which is faster."
+  default     = true
+  description = "Continue on the survivor, then add the others one at a time. With false, all are restored in parallel as a new cluster with a new ID, and the data passes through this machine."
 }
 
 include "recovery/rare-options" {}

@@ -1,7 +1,7 @@
 # The outputs of local.recovered, a task that creates a new cluster. They are null if it is skipped.
 output "revision" {
   value       = local.recovered.revision
-  description = "The revision that the cluster started with. With keep_revision, it is that of the survivor's database."
+  description = "The revision that the cluster started with. With keep_revision, or if provably nothing is lost, it is that of the survivor's data."
 }
 
 output "lost_revisions" {
@@ -46,12 +46,12 @@ output "boot" {
 
 output "cluster_id" {
   value       = local.recovered.cluster_id
-  description = "The ID of the new cluster, hex. Members of the old cluster have another cluster ID and cannot join."
+  description = "The ID of the recovered cluster, hex. It is the old one, unless no host and no inventory had it, or the cluster was restored on other hosts or in parallel."
 }
 
 output "token" {
   value       = local.recovered.token
-  description = "The initial cluster token from now on. Write it into the inventory, and also the cluster's ID if the inventory has one."
+  description = "The initial cluster token from now on. It changes only with the cluster's ID, and both then belong in the inventory."
 }
 
 output "old_data" {
@@ -60,7 +60,7 @@ output "old_data" {
 }
 
 output "next_backup" {
-  value       = local.recovered.cluster_id == null ? null : "The cluster has a new ID, so take a backup now: `etcdplay run backup`"
+  value       = local.recovered.next_backup
   description = "What to do so that the new cluster can be restored."
 }
 

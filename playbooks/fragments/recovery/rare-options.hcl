@@ -15,7 +15,7 @@ include "recovery/other-cluster" {}
 
 variable "even_if_alarm" {
   default     = false
-  description = "Succeed even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
+  description = "Succeed even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so. A recovery on the survivor drops all alarms, and needs this only if CORRUPT names that member."
 }
 
 variable "quarantine" {

@@ -2,7 +2,7 @@
 variable "survivor" {
   type        = host
   default     = null
-  description = "The host whose data to keep. Default: the intact database with the highest revision."
+  description = "The host whose data to keep. Default: the intact data with the most recent WAL."
 }
 
 variable "even_if_behind" {

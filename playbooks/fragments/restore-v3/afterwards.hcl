@@ -3,7 +3,7 @@ task "etcd_remains" "after" { lost = local.lost }
 
 task "assert" "none_came_back" {
   condition     = length(task.after.answering) == 0
-  error_message = "The restored cluster is healthy, but a member of the old cluster has come back on ${join(", ", task.after.answering)}. It cannot join, since the cluster has another ID, but clients connecting there read stale data. Stop it, mask it, and move its data directory away."
+  error_message = "The restored cluster is healthy, but a member of the old cluster has come back on ${join(", ", task.after.answering)}. It cannot join, but clients connecting there read stale data. Stop it, mask it, and move its data directory away."
 }
 
 # The old cluster may have accepted writes between the first count and its stop.
@@ -17,7 +17,7 @@ task "etcd_data_dir" "data_set_aside" {
 task "etcd_final_loss" "final_loss" {
   count    = task.loss.count
   copies   = [for d in task.data_set_aside : d.copy]
-  revision = task.save.revision
+  revision = var.keep_cluster ? task.restore[local.restored[0].name].revision - local.bump : task.save.revision
 }
 
 # These checks show only the current state: a resumed run repeats them.

@@ -22,7 +22,8 @@ task "etcd_restore_loss" "loss" {
     var.salvage != null ? local.from.salvaged_host :
     local.from.is_member_data ? coalesce(local.from.host, "localhost") : null
   )
-  replayed = task.replay.path != null
+  replayed  = task.replay.path != null
+  continues = var.keep_cluster
   salvage = {
     highest_revision = task.salvage.highest_revision
     index            = task.salvage.index

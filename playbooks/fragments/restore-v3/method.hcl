@@ -12,9 +12,10 @@ locals {
     !coalesce(local.offered.hashed, true) || task.replay.path != null ? "it has no checksum" : ""
   )
   unhashed = var.snapshot_from_data_dir || !coalesce(local.offered.hashed, true)
-  tests    = local.always_tested != "" || (local.is_serving && !local.was_tested)
+  tests    = !var.keep_cluster && (local.always_tested != "" || (local.is_serving && !local.was_tested))
 
   test_note = (
+    var.keep_cluster ? local.keeping_note :
     local.always_tested != "" ? "The snapshot gets a test restore before anything is stopped, because ${local.always_tested}." :
     local.tests ? "The snapshot gets a test restore before anything is stopped, because the cluster is serving." :
     local.was_tested ? "The snapshot needs no test restore, because the backup has had one with etcd ${local.tested_with}." :
@@ -27,7 +28,7 @@ locals {
 locals {
   raise   = etcd::raise_revision(local.found.revision, task.loss.highest, run.started_at)
   index   = etcd::raise_revision(local.found.revision, max(0, [for d in task.data : d.index]...), run.started_at).revision
-  raises  = !var.keep_revision && var.revision_bump == 0
+  raises  = !var.keep_revision && var.revision_bump == 0 && !local.needs_no_raise
   bump    = local.raises ? local.raise.bump : var.revision_bump
   too_low = var.revision_bump > 0 && var.revision_bump <= local.raise.behind
   advice = (
@@ -37,9 +38,14 @@ locals {
   )
 }
 
+locals {
+  needs_no_raise = task.loss.none && !var.keep_revision && var.revision_bump == 0
+  renews_leases  = !var.keep_revision && !local.needs_no_raise
+}
+
 # For the headline.
 locals {
-  copying = var.grow == null && local.grows ? ["the link is slow, so only ${local.hosts[0].name} gets the snapshot, and the others then join"] : []
+  copying = coalesce(task.link.slow, false) ? ["the link is slow, so only ${local.hosts[0].name} gets the snapshot, and the others then join"] : []
   clauses = concat(local.raises ? ["the revision is raised"] : [], task.access.changes, local.copying, task.loss.remarks)
   remarks = join("", [for text in local.clauses : "; ${text}"])
 }

@@ -59,7 +59,7 @@ output "old_data" {
 }
 
 output "next_backup" {
-  value       = "The cluster has a new ID, so take a backup now: `etcdplay run backup`"
+  value       = "${var.keep_cluster ? "Take" : "The cluster has a new ID, so take"} a backup now: `etcdplay run backup`"
   description = "What to do so that the new cluster can be restored."
 }
 

@@ -14,7 +14,7 @@ locals {
   )
   plain = local.had_tls ? "The cluster of the snapshot had https where the inventory has http. The restored cluster will use http." : ""
 
-  lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
+  lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data.${task.loss.none ? "" : " Data that only these hosts had is lost; how much that is cannot be determined."}"
   warnings = compact([
     local.test_note, local.advice, local.space,
     "etcd will be stopped on ${join(", ", local.reachable[*].name)}.", local.plain, local.lost_hosts_warning,

@@ -26,6 +26,7 @@ locals {
   )
   offered = local.snapshot_host == null ? task.offered_here : task.offered_there
 
+  saves             = !var.keep_cluster && local.from.is_new
   is_sent_from_here = !local.from.is_new && local.snapshot_host == null
   alarms            = local.from.is_new ? task.before.alarms : local.offered.alarms
 
@@ -84,7 +85,7 @@ task "etcd_backup_fetch" "fetch" {
 }
 
 task "etcd_wal_replay" "replay" {
-  when = !var.snapshot_from_data_dir && local.from.kind == "file"
+  when = !var.keep_cluster && !var.snapshot_from_data_dir && local.from.kind == "file"
   host = local.from.host
   path = coalesce(local.from.path, local.file)
 }
@@ -111,6 +112,6 @@ task "assert" "somebody_to_save" {
 }
 
 task "etcd_snapshot_member" "member" {
-  when  = local.from.is_new
+  when  = local.saves
   hosts = local.given_host == null ? task.before.running : [local.from.host]
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -89,12 +90,12 @@ var fixed = []string{
 	"seed=2383 members=1 release=3.7 debian=true tls=false auth=false id=true cut=false defaults=true faults=host-lost@1",
 }
 
-// TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.
+// TestSample: all rules hold in the fixed drills, or in those that the lines of $ETCDPLAY_DRILL describe.
 func TestSample(t *testing.T) {
 	t.Parallel()
 	draws, catalogue := fixed, readCatalogue(t)
 	if one := os.Getenv("ETCDPLAY_DRILL"); one != "" {
-		draws = []string{one}
+		draws = strings.Split(one, "\n")
 	}
 	for _, text := range draws {
 		d, err := parseDraw(text)

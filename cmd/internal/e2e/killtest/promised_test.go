@@ -31,6 +31,9 @@ func (s *scenario) checkPromise(point string) {
 	}
 	text := ""
 	at := slices.IndexFunc(f.Plan.Steps, func(step planfile.Step) bool { return step.Address == address })
+	if task, _, _ := strings.Cut(address, "["); at < 0 { // the plan has one step for a list that only the run knows
+		at = slices.IndexFunc(f.Plan.Steps, func(step planfile.Step) bool { return step.Address == task+"[*]" })
+	}
 	if at < 0 {
 		s.t.Errorf("point %s: the plan has no such step", point)
 		return

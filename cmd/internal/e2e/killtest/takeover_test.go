@@ -28,7 +28,7 @@ var leftJobs = map[string]leftJob{
 	"scale":                {begin: beginScale, sizes: []int{3, 4}, tasks: []string{"data_dir", "add", "configure", "start", "promote"}},
 	"replace-member":       {begin: beginReplace, sizes: []int{3}, tasks: []string{"stop", "old", "add", "configure", "start"}},
 	"restore-v3":           {begin: beginRestore, sizes: []int{3}, tasks: []string{"halt", "swap", "configure", "launch", "up"}},
-	"recover-quorum-v3":    {begin: beginRecovery, sizes: []int{3}, tasks: []string{"halt", "swap", "configure"}},
+	"recover-quorum-v3":    {begin: beginRecovery, sizes: []int{3}, tasks: []string{"halt", "swap", "configure", "launch", "add", "start"}},
 	"force-new-cluster-v2": {begin: beginForce, sizes: []int{3}, tasks: []string{"hold", "backup", "force_on", "alone", "add"}},
 	"configure":            {begin: beginConfigure, sizes: []int{3}, repeats: true, tasks: []string{"configure", "restart", "done", "configure-2", "restart-3"}},
 	"upgrade":              {begin: beginUpgrade, sizes: []int{3}, repeats: true, tasks: []string{"program", "restart", "done", "program-3", "restart-3"}},

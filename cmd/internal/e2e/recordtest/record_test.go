@@ -37,6 +37,7 @@ func TestRecording(t *testing.T) {
 		{"destinations", sandbox.Options{}, breakDestinations},
 		{"two-recorders", sandbox.Options{}, runTwoRecorders},
 		{"restored", sandbox.Options{}, restoreByPlaybook},
+		{"recovered", sandbox.Options{}, recoverQuorum},
 		{"restored-by-hand", sandbox.Options{}, restoreByHand},
 		{"large-revisions", sandbox.Options{Members: 1}, deleteManyKeys},
 		{"corrupt-member", sandbox.Options{}, corruptMember},
@@ -197,6 +198,20 @@ func restoreByPlaybook(c *cluster) {
 	c.editInventory(former, stateID())
 	c.finish(c.startRecorder("state"))
 	c.expectChains("disk", "start", "cluster")
+}
+
+// recoverQuorum keeps the cluster's ID and raises the revision. The recorder goes on, and nothing counts as lost.
+func recoverQuorum(c *cluster) {
+	r := c.startRecorder("state")
+	c.awaitRestorable()
+	c.endHistory()
+	c.etcdplay("sandbox", "wreck", "demo-etcd-2,demo-etcd-3", "--dir", c.box.Dir)
+	c.etcdplay("run", "recover-quorum-v3", "--yes", "--confirm", "lose 0 revisions")
+	c.beginHistory()
+	c.awaitRestorable()
+	c.expectLoss(false)
+	c.finish(r)
+	c.expectChains("disk", "start", "compacted")
 }
 
 // restoreByHand keeps the cluster's ID, so that the same revisions get other contents.

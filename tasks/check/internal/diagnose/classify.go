@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/recovery"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
 // classify puts the facts into the terms of package recovery. The hosts come in the order of the inventory.
@@ -30,6 +31,10 @@ func (j *judge) classify() recovery.State {
 		if findMachine(s, m) == nil {
 			s.Machines = append(s.Machines, j.classifyMember(m))
 		}
+	}
+	superseded := sources.ListSuperseded(lists.Map(s.Machines, func(m *recovery.Machine) sources.Copy { return m.Left }))
+	for _, m := range s.Machines {
+		m.Copy.Removed = m.Copy.Removed || slices.Contains(superseded, m.Left.Host)
 	}
 	s.Machines = append(s.Machines, j.classifySources()...)
 	for _, m := range s.Machines {

@@ -64,7 +64,7 @@ func Judge(f facts.Facts) *Diagnosis {
 	j.identifySalvages()
 	j.Status = j.findStatus()
 	j.Tolerance = j.tolerance()
-	if j.judgePackagesInPlace() || j.judgeSeparate() { // all other rules assume that an ID means one member
+	if j.judgePackagesInPlace() || j.judgeRemovedQuorum() || j.judgeSeparate() { // all other rules assume that an ID means one member
 		j.Status, j.Level = SeveralAnswer, Critical
 		for _, found := range j.Findings {
 			j.noteNotRead(found)

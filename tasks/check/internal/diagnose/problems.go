@@ -40,6 +40,8 @@ type (
 	OtherClusters struct{ HostsByID map[string][]string }
 	// SeparateClusters answer with the same IDs.
 	SeparateClusters struct{ Choices []Choice }
+	// RemovedMembersServe has the hosts whose members a recovery has removed, and that have formed a quorum all the same.
+	RemovedMembersServe struct{ Removed, Recovered []string }
 	// SeparateData is hosts that each have the data of a cluster of one. Not all of them answer.
 	SeparateData struct{ Hosts, Silent []string }
 	// SpareIsCluster has the IDs of a member, and is a cluster by itself.

@@ -39,6 +39,7 @@ type Remedy struct {
 	Lost         []string        // the hosts that a new cluster does without
 	JoinLater    []string        // the reinstalled hosts that it also begins without
 	Emptied      []string        // the hosts that have lost their data at the same time
+	KeepsWAL     bool            // a recovery applies the WAL on Host
 	LostV2Keys   int
 	Preparations []Preparation // what a person has to do on Host first
 }

@@ -35,7 +35,11 @@ func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
 	if s.Action == recovery.Restore {
 		return j.newRestore(LosesWritesSinceBackup, source, vars...)
 	}
-	return j.newRecovery(LosesWritesBeyondDatabase, "recover-quorum-v3", vars...)
+	r := j.newRecovery(LosesWritesBeyondDatabase, "recover-quorum-v3", vars...)
+	if r.KeepsWAL = s.Survivor.Left.CanReplay(); r.KeepsWAL {
+		r.LostV2Keys = 0
+	}
+	return r
 }
 
 // listChoicesOfData returns the variables that a new cluster needs in place of one without a quorum, if the hosts have
@@ -47,7 +51,7 @@ func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 	}
 	hasRival := len(j.steps.Select(nil, recovery.Recover)) > 1
 	if s.Action == recovery.Recover && (len(foreign) > 0 || hasRival) {
-		vars = append(vars, "survivor="+s.On[0].Member.Host)
+		vars = append(vars, "survivor="+s.Survivor.Member.Host)
 	}
 	if s.Action == recovery.Recover && hasRival && j.state.IsBehind(s.On[0]) {
 		vars = append(vars, "even_if_behind=true")

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"slices"
+
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
@@ -10,17 +12,28 @@ func (v view) countLoss(a Action, m *Machine) sources.Loss {
 	switch {
 	case a.canBeUndone():
 	case a.MakesCluster():
-		return v.countLossOfNewCluster(m)
+		return v.countLossOfNewCluster(a, m)
 	case m.Diverged, m.Data == NotRead && !m.hasMember():
 		return sources.Loss{}
 	}
 	return sources.Loss{IsCounted: true} // a live cluster has all writes of a member that is neither ahead nor diverged
 }
 
-func (v view) countLossOfNewCluster(source *Machine) sources.Loss {
+func (v view) countLossOfNewCluster(a Action, source *Machine) sources.Loss {
 	if source.Copy.Revision == 0 {
 		return sources.Loss{}
 	}
+	r := v.describeReplacement()
+	kept := sources.Kept{Source: v.SourceOf(source)}
+	if a == Recover && !v.serves {
+		kept = r.Continue(v.SourceOf(v.findSurvivor(source)))
+	}
+	loss := r.CountLoss(kept)
+	loss.IsCounted = loss.IsCounted && !v.serves // its clients go on writing
+	return loss
+}
+
+func (v view) describeReplacement() sources.Replacement {
 	r := sources.Replacement{ClusterID: v.ClusterID, Serves: v.serves, Stored: v.History, UnreadStores: v.UnreadStores, WALs: map[string]*sources.WAL{}}
 	r.Answering.Revision, r.Answering.Applied = v.findProgress()
 	for _, m := range lists.Filter(v.Machines, isHost) {
@@ -32,9 +45,19 @@ func (v view) countLossOfNewCluster(source *Machine) sources.Loss {
 			r.WALs[m.Left.Host] = m.WAL
 		}
 	}
-	loss := r.CountLoss(sources.Kept{Source: v.SourceOf(source)})
-	loss.IsCounted = loss.IsCounted && !v.serves // its clients go on writing
-	return loss
+	return r
+}
+
+// findSurvivor returns the machine on which a recovery from this database continues: see sources.Replacement.FindSurvivor.
+func (v view) findSurvivor(database *Machine) *Machine {
+	if v.ranking.IsDiverged() || v.databases.IsDiverged() { // a person names the host
+		return database
+	}
+	host := v.describeReplacement().FindSurvivor(database.Member.Host)
+	if i := slices.IndexFunc(v.Machines, func(m *Machine) bool { return m.Left.Host == host }); i >= 0 && host != "" {
+		return v.Machines[i]
+	}
+	return database
 }
 
 // FindSplit is sources.FindSplit for all hosts, including those whose database is damaged.

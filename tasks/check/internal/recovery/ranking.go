@@ -101,7 +101,7 @@ func (s State) SourceOf(m *Machine) sources.Source {
 		return *m.Source
 	}
 	source := sources.OfDatabase(m.Copy, m.WAL)
-	source.ClusterID, source.MemberID = s.ClusterID, m.Stored.Member
+	source.ClusterID, source.MemberID, source.KeepsWAL = s.ClusterID, m.Stored.Member, m.Left.CanReplay()
 	if source.KeysHash == m.Copy.Host {
 		source.KeysHash = ""
 	}

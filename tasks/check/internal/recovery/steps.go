@@ -14,7 +14,8 @@ type Step struct {
 	Action Action
 	On     []*Machine // several only for Start, Restart and Readdress
 	Reason string     // why the action helps, as a clause; different reasons of several machines are joined by "; "
-	// Survivor is the machine whose database is kept if a Readdress with the Doubt Rival ends in a recovery; else nil.
+	// Survivor is the machine whose data is kept by a Recover without a quorum, or if a Readdress with the Doubt Rival ends in
+	// one; else nil.
 	Survivor    *Machine
 	Loss        sources.Loss // of the writes that the machines show
 	Doubt       Doubt
@@ -39,6 +40,9 @@ func (s State) ListSteps() (steps Steps) {
 				continue
 			}
 			step := Step{Action: a, On: []*Machine{m}, Loss: v.countLoss(a, m), Refusal: v.findRefusal(a, m)}
+			if a == Recover && !v.serves {
+				step.Survivor = v.findSurvivor(m)
+			}
 			step.Doubt, step.DoubtReason = v.findDoubt(a, m)
 			steps = v.addStep(steps, step)
 		}

@@ -1,7 +1,7 @@
 package recovery
 
 // V2 says whether a machine's data has keys of the v2 API, and whether a new cluster can keep them. They are not in the
-// database, so only Force does.
+// database, so only a member's WAL does.
 type V2 int
 
 const (
@@ -22,6 +22,8 @@ func (v view) forceQuorum(m *Machine) choice {
 		return no(why)
 	}
 	switch {
+	case v.survivor != nil && v.keepsV2(v.survivor):
+		return no("a recovery keeps the v2 keys too")
 	case !canContinueAlone(m):
 		return no("only a voter with intact data in a systemd unit can continue alone")
 	case m != v.findBestWAL():
@@ -29,6 +31,9 @@ func (v view) forceQuorum(m *Machine) choice {
 	}
 	return yes("no voter serves, and only this way keeps the v2 keys")
 }
+
+// keepsV2 reports whether a recovery from the database keeps the v2 keys.
+func (v view) keepsV2(database *Machine) bool { return v.findSurvivor(database).Left.CanReplay() }
 
 func canContinueAlone(m *Machine) bool { return m.isVoter() && m.isSound() && m.V2 >= V2Unprepared }
 
@@ -58,7 +63,7 @@ func (m *Machine) HasLongerWAL(than *Machine) bool {
 func (v view) doubtV2(a Action, source *Machine) (Doubt, string) {
 	hasMoreWrites := func(m *Machine) bool { return m.Copy.Revision > source.Copy.Revision || m.HasLongerWAL(source) }
 	switch {
-	case v.serves || !v.has(hasV2Keys):
+	case v.serves || !v.has(hasV2Keys), a == Recover && v.keepsV2(source):
 		return Shown, ""
 	case a != Force:
 		return DropsV2, "this way loses the v2 keys"

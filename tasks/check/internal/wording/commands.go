@@ -87,6 +87,17 @@ func (w Writer) startByHand(host string) []string {
 	return nil
 }
 
+func (w Writer) stopByHand(host string) []string {
+	switch h := w.Host(host); {
+	case w.Spec(host) == nil:
+	case w.isSandbox(host):
+		return []string{advice.Command("sandbox", "wreck", host, "--how", "stopped", "--dir", filepath.Clean(w.Connection(host).Dir))}
+	case h.Supervisor().IsUnit:
+		return []string{w.onHost(host, "systemctl", "stop", h.Unit)}
+	}
+	return nil
+}
+
 // startWithoutWaiting is startByHand for a member that gets no quorum until others are restarted too.
 func (w Writer) startWithoutWaiting(host string) []string {
 	h := w.Host(host)

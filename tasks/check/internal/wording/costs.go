@@ -96,8 +96,8 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 		loss := cmp.Or(w.Sources.FindLoss(w.ID), &sources.Break{Revision: revision, FoundRevision: revision})
 		return "The cluster is unavailable during the restore, and everything written since the data loss is discarded: " + loss.DescribeWrites(revision) + "." + typed
 	case diagnose.LosesWritesBeyondDatabase:
-		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) + "." +
-			w.describeWritesInWAL(r) + w.describeUncounted(r) + typed
+		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) +
+			when(r.KeepsWAL, ", or in its WAL") + "." + w.describeWritesInWAL(r) + w.describeUncounted(r) + typed
 	case diagnose.LosesWritesBeyondWAL:
 		return "The v2 keys and v3 keys on " + r.Host + " are kept. You lose all writes that this member lacks" +
 			when(r.LostRevisions > 0, ": up to "+prose.Count(int(r.LostRevisions), "v3 revision")) + "." + typed

@@ -20,6 +20,8 @@ func (w Writer) identityProblem(f *diagnose.Finding) *Text {
 	switch p := f.Problem.(type) {
 	case diagnose.SeparateClusters:
 		return w.describeSeparate(p)
+	case diagnose.RemovedMembersServe:
+		return w.describeRemovedQuorum(p)
 	case diagnose.SeparateData:
 		return w.describeSeparateData(p)
 	case diagnose.SpareIsCluster:
@@ -55,6 +57,14 @@ func (w Writer) describeSeparate(p diagnose.SeparateClusters) *Text {
 		commands = append(commands, lists.Map(c.Runs, w.CommandOf)...)
 	}
 	return say(cause, cure.String(), w.afterInit(commands...)...)
+}
+
+func (w Writer) describeRemovedQuorum(p diagnose.RemovedMembersServe) *Text {
+	removed := prose.List(p.Removed)
+	cause := fmt.Sprintf("The cluster was recovered on %s, which has removed the members on %s. These have come back, do not reach the recovered cluster, "+
+		"and have formed a quorum under the same ID. Their clients get old data.", prose.List(p.Recovered), removed)
+	cure := "Stop etcd on " + removed + ", and then check again. What clients have written there stays in the data of these hosts, and is not merged."
+	return say(cause, cure, lists.FlatMap(p.Removed, w.stopByHand)...)
 }
 
 func (w Writer) describeSeparateData(p diagnose.SeparateData) *Text {

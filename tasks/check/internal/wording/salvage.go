@@ -30,10 +30,10 @@ func (w Writer) describeSalvages() (text string) {
 	return text
 }
 
-// describeWritesInWAL continues the cost of a recovery from a database, if the WAL beside it goes further.
+// describeWritesInWAL continues the cost of a recovery from a database, if the WAL beside it goes further and cannot be applied as it is.
 func (w Writer) describeWritesInWAL(r diagnose.Remedy) string {
 	d := w.Host(r.Host).Data
-	if d == nil || d.Ahead <= 0 || slices.Contains(w.Salvageable, r.Host) {
+	if r.KeepsWAL || d == nil || d.Ahead <= 0 || slices.Contains(w.Salvageable, r.Host) {
 		return ""
 	}
 	return " Its WAL has up to " + prose.Count(int(d.Ahead), "more write") + ", which restore-v3 keeps with --var salvage=" + r.Host + "."

@@ -47,7 +47,7 @@ func Summarize(c engine.Cluster, a renewal.Accounts) Summary {
 
 // Mismatch is how a user in the data differs from the inventory's.
 type Mismatch struct {
-	HasOtherPassword bool `json:"differs,omitempty" play:"differs"`
+	HasOtherPassword bool `json:"differs,omitempty" play:"other_password"`
 	LacksRole        bool `json:"lacks_root,omitempty" play:"lacks_root"`
 }
 

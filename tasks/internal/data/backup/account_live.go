@@ -26,6 +26,7 @@ type Sighting struct {
 	ClusterID string
 	Revision  int64
 	Time      time.Time
+	Skips     []world.Skip // only a snapshot shows them
 }
 
 // Compare returns the list with what the cluster proves: that lost data has come back, or that it has lost writes. It sends
@@ -42,6 +43,9 @@ func (a *Account) addLiveBreak(ctx context.Context, l engine.Look, seen Sighting
 	end := present.FindEnd()
 	if end == nil {
 		return a.List
+	}
+	if skip := lists.Find(seen.Skips, func(s world.Skip) bool { return s.From < end.Revision && end.Revision < s.To }); skip != nil {
+		return a.EndHistoryAt(seen.ClusterID, *skip, seen.Time) // a recovery has continued with older data
 	}
 	if end.Revision > seen.Revision {
 		answers := askVoters(ctx, l, seen.ClusterID, &pb.RangeRequest{Key: []byte{0}, CountOnly: true})

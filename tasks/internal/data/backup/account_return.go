@@ -16,7 +16,8 @@ type prover func(s sources.Source, shared int64) Evidence
 func EndBreaks(all sources.List, seen Sighting, prove prover) sources.List {
 	for _, b := range lists.Filter(all.ListBreaks(seen.ClusterID), sources.Break.IsLoss) {
 		end := all.FindEndBefore(b)
-		if end == nil || seen.Revision < max(end.Revision, b.Revision) || !seen.Time.After(b.Time) {
+		isPassedOver := b.RaisedTo > 0 && seen.Revision >= b.RaisedTo
+		if end == nil || isPassedOver || seen.Revision < max(end.Revision, b.Revision) || !seen.Time.After(b.Time) {
 			continue
 		}
 		found := prove(*end, b.FoundRevision)

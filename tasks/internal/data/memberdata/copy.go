@@ -27,11 +27,11 @@ func (o *Observation) End() world.WALEnd {
 // while its cluster has no quorum. o must still have its Outline.
 func (o *Observation) AsCopy(host string) sources.Copy {
 	c := sources.Copy{
-		Host: host, KeysHash: o.KeysHash, IsUsable: o.IsUsable(), IsLocked: o.Locked, IsIntact: o.Exists && o.Problem == "",
+		Host: host, KeysHash: o.KeysHash, IsUsable: o.IsUsable(), IsLocked: o.Locked, IsIntact: o.Exists && o.Problem == "" && !o.LogLacksWrites,
 		Pending: o.Ahead, Missed: o.Missed, LastWrite: o.LastWrite, LastAuthChange: o.LastAuthChange, LastV2Write: o.LastV2Write,
-		MemberID: o.Member, MemberIDs: o.ListMemberIDs(), IsRemoved: o.Removed, RestoredFrom: o.RestoredFrom, Skips: o.Skips,
+		MemberID: o.Member, MemberIDs: o.ListMemberIDs(), Gone: o.Gone, IsRemoved: o.Removed, RestoredFrom: o.RestoredFrom, Skips: o.Skips,
 	}
-	c.End = o.End()
+	c.End, c.Commit, c.Voters = o.End(), o.Commit, o.listVoters()
 	c.IsWALCut = o.Index > 0 && (!o.LogReadable || o.IsLogCut())
 	switch open := o.Outline; {
 	case o.Whole:
@@ -42,4 +42,13 @@ func (o *Observation) AsCopy(host string) sources.Copy {
 		c.MemberIDs = lists.AppendNew(c.MemberIDs, lists.Map(open.Members, func(m OutlineMember) string { return m.ID })...)
 	}
 	return c
+}
+
+// listVoters returns none if they are not known for certain.
+func (o *Observation) listVoters() []string {
+	if o.Outline == nil || o.HasOpenChange {
+		return nil
+	}
+	voters := lists.Filter(o.Outline.Members, func(m OutlineMember) bool { return !m.Learner })
+	return lists.Map(voters, func(m OutlineMember) string { return m.ID })
 }

@@ -246,6 +246,7 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	h.Rebuildable = lacksDatabase && log.hasWholeHistory(snapDir) && log.commit <= index
 	if o := h.Outline; o != nil {
 		o.Members, h.Learners = log.listMembers(o, snapDir, index), nil
+		h.HasOpenChange = len(log.listChanges(index)) > len(log.listChanges(max(log.commit, o.Applied)))
 		h.LogTrails = index < o.Applied && log.commit <= index && log.startsWith(o.Members)
 		for _, m := range o.Members {
 			if m.Learner {
@@ -277,7 +278,7 @@ func (h *Observation) readLog(dir, snapDir string) error {
 			h.LastAuthChange = e.index
 		}
 	}
-	if h.Outline != nil {
+	if h.Outline != nil && index >= h.Outline.Applied { // a log that is cut lacks the last put of the database
 		h.Missed = countMissedPuts(entries, h.Outline)
 		ahead += h.Missed
 	}

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 )
 
 // An etcd that waits for a quorum answers nobody, and has its database locked, so that bbolt does not
@@ -70,8 +70,8 @@ func ReadOutline(file string) (o *Outline) {
 		if string(name) == "consistent_index" {
 			o.Applied = binary.BigEndian.Uint64(value)
 		}
-		if string(name) == renewal.SkipsEntry {
-			o.skips = renewal.ParseSkips(value)
+		if string(name) == dbcheck.SkipsEntry {
+			o.skips = dbcheck.ParseSkips(value)
 		}
 		return true
 	})

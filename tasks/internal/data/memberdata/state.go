@@ -65,6 +65,8 @@ type Observation struct {
 	// Skips are those of all restores that the database records. They are read even while it is locked.
 	Skips []world.Skip `json:"skips,omitempty"`
 
+	// HasOpenChange is set if the log has a change of the members that is not known to be committed.
+	HasOpenChange bool `json:"open_change,omitempty"`
 	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
 	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
 	// LogTrails is set if the log ends before the database and has the same members. That is no damage if the

@@ -40,36 +40,30 @@ type hostWrites struct {
 	err  error
 }
 
-// checkedConsent is a consent that was seen to cover all writes of the stopped members.
-type checkedConsent struct{ until time.Time }
-
-// NoteCovered says that all members are stopped and masked, and have no writes beyond l.Consent. Later tasks then
-// do not look again, which would only make the outage longer.
-func NoteCovered(l engine.Look) { memo.Put(l.Kept, l.RunID, checkedConsent{l.Consent.Until}) }
-
-// MayHaveLaterWrites reports whether FindLaterWrites has to ask the hosts.
-func MayHaveLaterWrites(l engine.Look) bool {
-	if l.Consent == nil {
-		return false
-	}
-	checked, _ := memo.Get[checkedConsent](l.Kept, l.RunID)
-	return !l.Consent.IsOfThisProcess || !checked.until.Equal(l.Consent.Until)
-}
+// coveredAt is when a host had no writes beyond the consent that has ended at until. An older WAL need not be read again.
+type coveredAt struct{ until, at time.Time }
 
 // FindLaterWrites returns the writes on these hosts that l.Consent does not cover. It compares each WAL with the end that
 // the operator was asked about, so it also finds the writes of members that have served and are stopped again.
 func FindLaterWrites(ctx context.Context, l engine.Look, hosts []string) engine.Loss {
-	if !MayHaveLaterWrites(l) {
+	c := l.Consent
+	if c == nil {
 		return engine.Loss{}
 	}
-	c := l.Consent
 	if c.IsOfThisProcess {
 		hosts = lists.Filter(hosts, func(host string) bool { return slices.Contains(c.Counted, host) })
 	}
 	found := lists.MapParallel(hosts, func(host string) hostWrites {
+		since, asked := c.CoversFilesBefore, time.Now()
+		if earlier, ok := memo.Get[coveredAt](l.Kept, host); ok && earlier.until.Equal(c.Until) {
+			since = earlier.at
+		}
 		later, err := askHost[LaterWrites](ctx, l, host, "data-dir-later-writes", func(dirs rawformat.Dirs) any {
-			return WritesRequest{WALDir: dirs.WAL, After: c.Cover, Within: time.Since(c.CoversFilesBefore)}
+			return WritesRequest{WALDir: dirs.WAL, After: c.Cover, Within: time.Since(since)}
 		})
+		if err == nil && later.Count == 0 {
+			memo.Put(l.Kept, host, coveredAt{until: c.Until, at: asked})
+		}
 		return hostWrites{later, host, err}
 	})
 	return describeLaterWrites(*c, found, l.RunID)

@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"go.etcd.io/bbolt"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/engine/scratch"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/assemble"
@@ -41,4 +44,15 @@ func ReplayHere(ctx context.Context, root onhost.Root, dir, walDir, to string) (
 		return r, fmt.Errorf("the data in %s is damaged: %s", dir, strings.Join(r.Problems, "; "))
 	}
 	return r, os.Rename(q.To, root.Path(to))
+}
+
+// ApplyWAL is assemble.Apply with the files in a directory of this machine. walDir is "" if there is no WAL.
+func ApplyWAL(ctx context.Context, database, walDir, scratch string, finish func(*bbolt.DB) error) error {
+	var wal listing
+	if walDir != "" {
+		if err := wal.add("", walDir, dataFile.isWAL); err != nil {
+			return err
+		}
+	}
+	return assemble.Apply(ctx, database, lists.Map(wal.Files, func(f dataFile) string { return f.Path }), scratch, finish)
 }

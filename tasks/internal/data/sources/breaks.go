@@ -7,10 +7,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Break is where a cluster has kept its ID, but has not continued its history: its members were started on old data, or on
-// none. The restores of etcdplay are no breaks, because they give the cluster a new ID. Backup records store this type.
+// none, or it was recovered from a member that lacked stored writes. A restore gives it a new ID, and is no break. Backup records store this type.
 type Break struct {
 	ClusterID string `json:"cluster_id"`
 	// Revision and Time are the last known moment of the history that has ended.
@@ -19,6 +20,8 @@ type Break struct {
 	// FoundRevision and Found are the first known moment of the next history.
 	FoundRevision int64     `json:"found_revision"`
 	Found         time.Time `json:"found"`
+	// RaisedTo is the revision at which a recovery has let the next history go on; 0 if it went on at FoundRevision.
+	RaisedTo int64 `json:"raised_to,omitempty"`
 
 	IsAccepted bool `json:"accepted,omitempty"` // the operator has given up the lost writes
 	// IsUnconfirmed says that only a single member has shown it: see segment.OtherHistory.
@@ -72,6 +75,7 @@ func (b Break) narrow(other Break) Break {
 	if other.Found.Before(b.Found) {
 		b.FoundRevision, b.Found = other.FoundRevision, other.Found
 	}
+	b.RaisedTo = max(b.RaisedTo, other.RaisedTo)
 	b.IsAccepted = b.IsAccepted || other.IsAccepted
 	b.IsUnconfirmed = b.IsUnconfirmed && other.IsUnconfirmed
 	b.MayHaveEnded = b.MayHaveEnded || other.MayHaveEnded
@@ -81,9 +85,14 @@ func (b Break) narrow(other Break) Break {
 
 // EndHistory returns the list with the break of a cluster that was found at a lower revision than the end of its present history.
 func (l List) EndHistory(id string, revision int64, found time.Time) List {
-	b := Break{ClusterID: id, FoundRevision: revision, Found: found}
+	return l.EndHistoryAt(id, world.Skip{From: revision}, found)
+}
+
+// EndHistoryAt is EndHistory for a cluster whose revision was then raised.
+func (l List) EndHistoryAt(id string, skip world.Skip, found time.Time) List {
+	b := Break{ClusterID: id, FoundRevision: skip.From, RaisedTo: skip.To, Found: found}
 	for _, s := range l.Within(l.PresentHistory(id)).Sources {
-		if s.Revision > revision && s.End.After(b.Time) {
+		if s.Revision > skip.From && s.End.After(b.Time) {
 			b.Revision, b.Time = s.Revision, s.End
 		}
 	}
@@ -122,9 +131,12 @@ func (b Break) Acceptance() string {
 	return "accept_loss=" + b.Time.UTC().Truncate(time.Second).Add(time.Second).Format(time.RFC3339)
 }
 
-// DescribeWrites says how much a cluster that is now at a revision has written since the break. Nothing shows the revision
-// at which it went on: that is at least 1, and at most the first one that was seen.
+// DescribeWrites says how much a cluster that is now at a revision has written since the break. Only a recovery records the
+// revision at which it went on. Otherwise that is at least 1, and at most the first one that was seen.
 func (b Break) DescribeWrites(revision int64) string {
+	if b.RaisedTo > 0 {
+		return prose.Count(int(max(revision-b.RaisedTo, 0)), "revision")
+	}
 	least, most := max(revision-min(b.FoundRevision, b.Revision), 0), max(revision-1, 0)
 	count := prose.Count(int(most), "revision")
 	switch least {

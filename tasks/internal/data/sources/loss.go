@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -18,6 +19,8 @@ type Loss struct {
 	IsCounted bool // else the revisions of the old data cannot be compared with those that are kept
 	// Doubts has the writes that may be lost besides, and Changes those that are lost and have no revision. Both are noun phrases.
 	Doubts, Changes []string
+	// IsNone says that a continued cluster has each write that a client can have seen, by proof.
+	IsNone bool
 
 	Question string
 	Answer   string // that has to be typed
@@ -37,6 +40,8 @@ func (c Count) Revisions() int64 { return max(c.Highest-c.Saved, 0) }
 // Recount returns the count after a last reading of the same hosts. kept is the revision of a snapshot that was
 // saved after the first count; else 0.
 func (c Count) Recount(copies []Copy, kept int64) Count {
+	superseded := ListSuperseded(copies)
+	copies = lists.Filter(copies, func(c Copy) bool { return !slices.Contains(superseded, c.Host) })
 	c.Highest = max(c.Highest, findReach(copies, c.Best).highest)
 	if kept > 0 {
 		c.Saved = findSaved(copies, kept)
@@ -51,10 +56,11 @@ func findSaved(copies []Copy, kept int64) int64 {
 
 // CountLoss returns what the cluster loses with the kept data. It is pure, and is the one count of check and the playbooks.
 func (r Replacement) CountLoss(k Kept) Loss {
+	superseded := r.setSupersededAside(k)
 	copies := r.listReplayed(k)
 	bounds := r.findBounds(k, copies)
 	compared := r.Compare(k)
-	l := Loss{Count: r.count(k, copies), Doubts: slices.Clone(compared.Doubts)}
+	l := Loss{Count: r.count(k, copies), Doubts: slices.Concat(compared.Doubts, superseded)}
 	isComparable := l.Highest > 0 && bounds.areComparable()
 	l.IsCounted = isComparable && compared.HasOneHistory
 	if !bounds.isOtherHistory {
@@ -66,6 +72,8 @@ func (r Replacement) CountLoss(k Kept) Loss {
 	if compared.CrossesLoss {
 		l.Doubts = append(l.Doubts, "writes since the cluster's data loss")
 	}
+
+	l.IsNone = k.IsContinued && l.IsCounted && l.Revisions() == 0 && len(l.Doubts)+len(l.Changes) == 0 && hasAllCommits(r.Copies, k.Name)
 
 	l.Covers = r.listCovered(!r.Serves && l.Highest > 0)
 	l.Question, l.Answer = l.ask(k, r.Serves, bounds.explain())
@@ -80,10 +88,13 @@ func (r Replacement) CountLoss(k Kept) Loss {
 	case compared.IsDiverged:
 		l.Question = "The members' data has diverged: all writes that the snapshot lacks will be lost, whatever their revision."
 	}
+	if missed := findReach(copies, r.Answering).missed; missed > 0 && l.Revisions() > 0 {
+		l.Question += fmt.Sprintf(" The count includes %s that a WAL has and no database shows. Either etcd has refused them, or a database has lost them.", prose.Count(int(missed), "put"))
+	}
 	if compared.CrossesLoss {
 		l.Question += " So is everything that the cluster has written since its data loss, whatever its revision."
 	}
-	if uncounted := slices.Concat(compared.Doubts, l.Changes); len(uncounted) > 0 {
+	if uncounted := slices.Concat(compared.Doubts, superseded, l.Changes); len(uncounted) > 0 {
 		l.Question += " Not counted: " + strings.Join(uncounted, "; ") + "."
 	}
 	return l
@@ -173,6 +184,9 @@ func listChanges(copies []Copy, k Kept) (changes []string) {
 // ask returns what the operator is told of the count, and has to type. whyMore is the result of bounds.explain.
 func (l Loss) ask(k Kept, serves bool, whyMore string) (question, answer string) {
 	source := "the snapshot"
+	if k.IsContinued {
+		source = "the data on " + k.Name
+	}
 	if k.Taken != "" {
 		source += " (" + k.Taken + ")"
 	}
@@ -187,6 +201,10 @@ func (l Loss) ask(k Kept, serves bool, whyMore string) (question, answer string)
 		question, answer = "The cluster is serving. "+later+".", "replace the living cluster"
 	case l.Highest == 0:
 		question, answer = later+"; how much that is cannot be determined.", "lose what nobody can count"
+	case l.IsNone:
+		question = fmt.Sprintf("%s has every write that the cluster has accepted: 0 revisions will be lost.", k.Name)
+	case k.IsContinued && k.Kind == Salvage && l.Revisions() == 0 && whyMore != "":
+		question = fmt.Sprintf("All writes in the database and the WAL on %s are kept. No later revision was found, but the loss is not known: %s.", k.Name, whyMore)
 	case whyMore == "":
 		question = counted + "."
 	case l.Revisions() == 0:
@@ -197,7 +215,7 @@ func (l Loss) ask(k Kept, serves bool, whyMore string) (question, answer string)
 	if l.Covers.IsCounted() && l.Saved != k.Revision {
 		question += " The other revisions were skipped by an earlier restore, and contain no writes."
 	}
-	if len(l.Changes) == 0 { // a WAL shows only the recent ones
+	if len(l.Changes) == 0 && !k.IsContinued { // a WAL shows only the recent ones
 		question += " Changes of users, roles and passwords since the snapshot are lost too; revisions do not count them."
 	}
 	return question, answer

@@ -66,10 +66,27 @@ func (l List) compareAll(candidates []Source) table {
 			if differsOnlyInKeys && mayBeOutvoted(a, b, candidates) {
 				c = unknown(c.Why)
 			}
+			if replayed := compareReplayed(a, b); c.Relation != Diverged && replayed.Relation == Diverged {
+				c = replayed
+			}
 			t[i][k], t[k][i] = c, c.mirror()
 		}
 	}
 	return t
+}
+
+// compareReplayed compares two members as a recovery would continue them.
+func compareReplayed(a, b Source) Comparison {
+	if a.WAL == nil || b.WAL == nil || (!a.KeepsWAL && !b.KeepsWAL) {
+		return unknown("no WAL would be applied")
+	}
+	replay := func(s Source) Source {
+		if s.KeepsWAL {
+			return s.WithWholeWAL()
+		}
+		return s
+	}
+	return Compare(replay(a), replay(b), Evidence{})
 }
 
 // mayBeOutvoted reports whether more members agree with one of two databases of the same revision than with the other,

@@ -3,6 +3,7 @@ package sources
 // reach is how far the writes of a cluster can have come, by all that is left of it.
 type reach struct {
 	best    Progress // the most recent database; zero if none was read
+	missed  int64    // writes that this database counts as applied, and lacks
 	highest int64    // revision that the cluster can have had; 0 if that is not known
 }
 
@@ -25,7 +26,7 @@ func findReach(copies []Copy, known Progress) reach {
 		}
 		later = max(later, c.countWritesAfter(best.Applied))
 	}
-	return reach{best, best.Revision + missed + later}
+	return reach{best, missed, best.Revision + missed + later}
 }
 
 // countWritesAfter returns how many writes the WAL has after an index, at most.

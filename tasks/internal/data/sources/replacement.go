@@ -21,6 +21,7 @@ type Copy struct {
 
 	// Of the WAL. End is zero if that cannot be read.
 	End            world.WALEnd `play:"end"`
+	Commit         uint64       `play:"commit"`
 	IsWALCut       bool         `play:"wal_cut"`    // it ends before the database, and so is of no use
 	Pending        int64        `play:"pending"`    // how many of its writes the database lacks, at most; -1 if that is not known
 	Missed         int64        `play:"missed"`     // those of them that the database counts as applied
@@ -31,6 +32,8 @@ type Copy struct {
 	// Whose history this is.
 	MemberID     string       `play:"member_id"`
 	MemberIDs    []string     `play:"member_ids"` // of all current and former members
+	Voters       []string     `play:"voters"`     // the IDs of the current ones; none if the WAL may end with a change of them
+	Gone         []string     `play:"gone"`       // the IDs of the removed ones
 	IsRemoved    bool         `play:"removed"`
 	RestoredFrom string       `play:"restored_from"` // the checksum of a snapshot
 	Skips        []world.Skip `play:"skips"`
@@ -70,6 +73,8 @@ type Kept struct {
 	Taken     string   // for a sentence
 	// Caveat is the sentences on what a salvage of damaged data cannot prove.
 	Caveat string
+	// IsContinued says that the cluster continues with this member's data, and is not made of a snapshot of it.
+	IsContinued bool
 }
 
 // listReplayed returns the copies as they are known once the WAL of the kept host is replayed. That shows which entries
@@ -82,7 +87,10 @@ func (r Replacement) listReplayed(k Kept) []Copy {
 	}
 	c := &copies[i]
 	c.Revision, c.Applied = k.Files.Revision, k.Files.Applied
-	c.Pending, c.Missed = int64(max(c.LastWrite, c.Applied)-c.Applied), 0
+	if k.Caveat != "" { // only a salvage finds the writes that a database has skipped
+		c.Missed = 0
+	}
+	c.Pending = int64(max(c.LastWrite, c.Applied)-c.Applied) + c.Missed
 	c.End.Index, c.IsWALCut = max(c.End.Index, c.Applied), false
 	if k.MemberID != "" {
 		c.MemberIDs = lists.AppendNew(slices.Clone(c.MemberIDs), k.MemberID)

@@ -40,6 +40,8 @@ type Source struct {
 	KeysHash string `json:",omitempty"` // of the keys and values at Revision
 	Applied  uint64 `json:",omitempty"` // the last raft index that the source includes
 	WAL      *WAL   `json:",omitempty"`
+	// KeepsWAL says that a recovery would apply the rest of the WAL to this database.
+	KeepsWAL bool `json:",omitempty"`
 	// Uncommitted is how many of a salvage's last revisions may never have been committed. It counts only without a WAL.
 	Uncommitted int64 `json:",omitempty"`
 	// Files is how far the files of a salvaged member reach. A salvage that has met damage ends earlier.
@@ -141,7 +143,7 @@ func (l List) FindGain(id string, chosen Source) *Gain {
 	switch {
 	case mayBeSameHistory, l.HistoryOf(chosen) == l.HistoryOf(*best):
 		more := best.Revision - chosen.Revision
-		if more >= world.LargeStep { // the undo of a restore has raised the revision in between
+		if more >= world.LargeStep { // a recovery, or the undo of a restore, has raised the revision in between
 			return &Gain{Source: *best}
 		}
 		if more > 0 {

@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"github.com/etcdplay/etcdplay/engine/onhost"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
 )
 
@@ -46,6 +47,8 @@ type Contents struct {
 	Members []string `json:"members,omitempty"` // the IDs of its cluster's members, hex
 
 	URLs []MemberURLs `json:"urls,omitempty"` // of those members
+
+	Skips []world.Skip `json:"skips,omitempty"` // of the restores and recoveries in its history
 
 	Warnings         []string `json:"warnings,omitempty"`          // signs of damage that do not prevent a restore
 	MissingRevisions int64    `json:"missing_revisions,omitempty"` // see dbrows.Missing

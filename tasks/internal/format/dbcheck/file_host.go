@@ -121,6 +121,9 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 		}
 	}
 	c.Auth = HasAuth(tx)
+	if meta := tx.Bucket([]byte(dbrows.MetaBucket)); meta != nil {
+		c.Skips = ParseSkips(meta.Get([]byte(SkipsEntry)))
+	}
 	if b := tx.Bucket([]byte(dbrows.UserBucket)); b != nil {
 		err := b.ForEach(func(_, v []byte) error {
 			c.Users++

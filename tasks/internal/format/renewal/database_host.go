@@ -48,11 +48,11 @@ func (e Edits) raiseRevision(tx *bbolt.Tx) error {
 		return nil
 	}
 	meta, revision := tx.Bucket([]byte(dbrows.MetaBucket)), dbrows.AppendRowName(nil, e.Skip.To, 0)
-	text, _ := json.Marshal(append(ParseSkips(meta.Get([]byte(SkipsEntry))), e.Skip)) // it has only numbers
+	text, _ := json.Marshal(append(dbcheck.ParseSkips(meta.Get([]byte(dbcheck.SkipsEntry))), e.Skip)) // it has only numbers
 	return errors.Join(
 		tx.Bucket([]byte(dbrows.KeyBucket)).Put(revision, []byte{}),
 		meta.Put([]byte(dbrows.ScheduledCompaction), revision),
-		meta.Put([]byte(SkipsEntry), text),
+		meta.Put([]byte(dbcheck.SkipsEntry), text),
 	)
 }
 

@@ -37,11 +37,16 @@ func (e Edits) RaiseWAL(snapDir, walDir string) error {
 	if err := errors.Join(old.Close(), os.RemoveAll(walDir), os.Remove(former)); err != nil {
 		return err
 	}
+	s.Metadata.Index = new(e.Index)
+	return CreateWAL(snapDir, walDir, owner, s)
+}
+
+// CreateWAL writes a raft snapshot, and a new WAL that begins there. owner has the IDs of the member and the cluster.
+func CreateWAL(snapDir, walDir string, owner []byte, s *raftpb.Snapshot) error {
 	w, err := wal.Create(zap.NewNop(), walDir, owner)
 	if err != nil {
 		return err
 	}
-	s.Metadata.Index = new(e.Index)
 	return errors.Join(saveSnapshot(w, &raftpb.HardState{}, snapDir, s), w.Close())
 }
 

@@ -3,11 +3,7 @@
 // give the same content on every host. It must not know hosts or clusters, nor choose the edits. Begin reading at Edits.
 package renewal
 
-import (
-	"encoding/json"
-
-	"github.com/etcdplay/etcdplay/engine/world"
-)
+import "github.com/etcdplay/etcdplay/engine/world"
 
 // Edits are the changes of one database. The zero value changes nothing.
 type Edits struct {
@@ -26,16 +22,6 @@ type Edits struct {
 
 // IsZero reports whether the edits change nothing.
 func (e Edits) IsZero() bool { return e == Edits{} }
-
-// SkipsEntry is the entry of the bucket "meta" that lists each Skip of the data's history, as JSON. etcd ignores the
-// entry, and copies it to new members and into snapshots.
-const SkipsEntry = "etcdplay_skips"
-
-// ParseSkips reads the value of SkipsEntry, which may be missing.
-func ParseSkips(value []byte) (skips []world.Skip) {
-	_ = json.Unmarshal(value, &skips) // without them, a loss is only counted too high
-	return skips
-}
 
 // Login is a user who has to be admitted. Authentication is turned on for that.
 type Login struct {

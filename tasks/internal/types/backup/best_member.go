@@ -19,18 +19,16 @@ type bestMember struct {
 // cannot lead to its revision.
 func (a bestSourceArgs) chooseMember(all []sources.Copy, members int) (best bestMember) {
 	usable := lists.Filter(all, func(c sources.Copy) bool { return c.IsUsable })
-	if replayable := lists.Filter(usable, canReplay); len(replayable) > 0 {
+	if replayable := lists.Filter(usable, sources.Copy.CanReplay); len(replayable) > 0 {
 		best = a.chooseByWAL(replayable, lists.Filter(all, sources.Copy.HasWAL), members)
 	}
 	for _, c := range usable {
-		if !canReplay(c) && c.Revision > best.revision {
+		if !c.CanReplay() && c.Revision > best.revision {
 			best = a.describe(c)
 		}
 	}
 	return best
 }
-
-func canReplay(c sources.Copy) bool { return c.IsIntact && c.HasWAL() }
 
 func (a bestSourceArgs) chooseByWAL(replayable, readable []sources.Copy, members int) bestMember {
 	newest := slices.MaxFunc(replayable, func(a, b sources.Copy) int { return a.End.Compare(b.End) })

@@ -39,6 +39,7 @@ type lossArgs struct {
 
 	Member     string        `play:"member,nosecret" doc:"The host of the member whose data the snapshot is made of." default:"none"`
 	IsReplayed bool          `play:"replayed" doc:"Whether etcd_wal_replay has applied the WAL of that member." default:"false"`
+	Continues  bool          `play:"continues" doc:"Whether the cluster continues with the database and the whole WAL of that member, as in etcd_snapshot_restore." default:"false"`
 	Salvage    salvageReport `play:"salvage,nosecret" doc:"These results of etcd_salvage for that member." default:"its data is not salvaged"`
 }
 
@@ -68,6 +69,7 @@ type lossResults struct {
 	Remarks    []string       `play:"remarks" doc:"Clauses for a summary: another source that has more writes, with its command, and what else the snapshot lacks."`
 	Highest    int64          `play:"highest" doc:"The highest revision that the cluster can have reached; 0 if that is not known."`
 	Revisions  *int64         `play:"revisions" doc:"How many revisions are lost so far, at most; null if they cannot be counted."`
+	IsNone     bool           `play:"none" doc:"With continues: whether the WALs prove that no write is lost."`
 	NotCounted *string        `play:"not_counted" doc:"Which writes may be lost besides, in sentences; null if there are none."`
 	Count      *sources.Count `play:"count" doc:"For etcd_final_loss; null if the revisions cannot be counted."`
 }
@@ -106,6 +108,10 @@ func (a lossArgs) describeKept(r sources.Replacement) sources.Kept {
 	}
 	k.Kind, k.Name, k.ClusterID, k.Title = sources.Members, own.Host, r.ClusterID, "the data on "+own.Host
 	switch {
+	case a.Continues:
+		continued := r.Continue(k.Source)
+		continued.MemberIDs = k.MemberIDs
+		return continued
 	case a.Salvage.Verdict != "":
 		k.Kind, k.MemberID, k.Uncommitted = sources.Salvage, a.Salvage.MemberID, k.Revision-a.Salvage.Committed
 		k.Files = sources.Progress{Revision: a.Salvage.Highest, Applied: a.Salvage.Index}
@@ -126,7 +132,7 @@ func (a lossArgs) describeKept(r sources.Replacement) sources.Kept {
 func (a lossArgs) describeComparison(r sources.Replacement, k sources.Kept) sourcesArgs {
 	compared := sourcesArgs{
 		ClusterID: r.ClusterID, Serves: r.Serves, Lost: a.Lost,
-		Revision: a.Snapshot.Revision, Backup: a.Backup, IsLatest: a.IsLatest, MemberIDs: k.MemberIDs, IsOwnFile: r.Continues(k),
+		Revision: k.Revision, Backup: a.Backup, IsLatest: a.IsLatest, MemberIDs: k.MemberIDs, IsOwnFile: r.Continues(k),
 	}
 	if r.Serves {
 		return compared
@@ -141,7 +147,7 @@ func (a lossArgs) describeComparison(r sources.Replacement, k sources.Kept) sour
 }
 
 func reportLoss(loss sources.Loss, k sources.Kept, serves bool) lossResults {
-	r := lossResults{Question: loss.Question, Answer: loss.Answer, Covers: loss.Covers, Highest: loss.Highest, SalvageAnswer: sources.SalvageAnswer}
+	r := lossResults{Question: loss.Question, Answer: loss.Answer, Covers: loss.Covers, Highest: loss.Highest, IsNone: loss.IsNone, SalvageAnswer: sources.SalvageAnswer}
 	if loss.Answer != sources.SalvageAnswer {
 		r.SalvageQuestion = k.Caveat
 	}

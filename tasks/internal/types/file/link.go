@@ -39,7 +39,7 @@ type linkResults struct {
 
 // linkState is zero if nothing was measured.
 type linkState struct {
-	IsFast     bool    `json:"fast,omitempty"` // so fast for this file that the other fields were not measured
+	IsFast     bool    `json:"fast,omitempty"` // too fast to measure the rest. A resume keeps this answer too
 	Rate       float64 `json:"rate"`           // in bytes a second, to all hosts together
 	SecondsOne float64 `json:"seconds_one"`    // that the file takes to one host
 	SecondsAll float64 `json:"seconds_all"`

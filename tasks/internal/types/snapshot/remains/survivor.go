@@ -20,7 +20,7 @@ func Survivor() *engine.Type {
 	return engine.Define(engine.Spec[survivorArgs, survivorState, survivorResults]{
 		Name: "etcd_survivor", Purpose: engine.RecoversCluster,
 		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the intact databases " +
-			"it takes the one with the highest revision, and in a tie the one that most others agree with. It fails if they belong to different " +
+			"it takes the one with the highest revision, and in a tie the one that most others agree with. With copies, a host is better still if its WAL leads to that database and further. It fails if they belong to different " +
 			"clusters, differ without a majority, or have diverged according to their WALs. Without databases it takes the undamaged data directory with the longest WAL " +
 			"(highest term, then highest index). Another host is refused unless even_if_behind is set. Data of another " +
 			"cluster than the inventory's id, or than that of the given host, is ignored.",
@@ -32,6 +32,7 @@ func Survivor() *engine.Type {
 type survivorArgs struct {
 	Remains      []hostData              `play:"remains,required" doc:"The data of each host, from the results of etcd_data_dir."`
 	Databases    map[string]hostDatabase `play:"databases" doc:"The database of each host, by its name, from the results of etcd_data_dir." default:"only the WALs are compared"`
+	Copies       []sources.Copy          `play:"copies,nosecret" doc:"The result copy of etcd_data_dir on each host." default:"no WAL will be applied to a database"`
 	Host         *string                 `play:"host" doc:"The name of the host to use." default:"the one with the most data"`
 	EvenIfBehind bool                    `play:"even_if_behind" doc:"Use that host even if another one has more data, or its member was a learner." default:"false"`
 }
@@ -68,10 +69,11 @@ type survivorState struct {
 
 func (a survivorArgs) candidates() []world.Remains {
 	var all []world.Remains
+	superseded := sources.ListSuperseded(a.Copies)
 	for _, r := range a.Remains {
 		c := world.Remains{
 			Host: r.Host, Readable: r.Readable && r.Problem == "", Why: r.Problem,
-			Term: r.Term, Index: r.Index, Removed: r.Removed, Learner: r.Learner,
+			Term: r.Term, Index: r.Index, Removed: r.Removed || slices.Contains(superseded, r.Host), Learner: r.Learner,
 		}
 		if db, ok := a.Databases[r.Host]; ok {
 			c.Readable, c.Revision, c.Applied, c.KeysHash, c.Cluster = db.Whole, db.Revision, db.Applied, db.KeysHash, db.ClusterID
@@ -108,6 +110,11 @@ func observeSurvivor(ctx context.Context, l engine.Look, a survivorArgs) (s surv
 	all := a.candidates()
 	chosen := plans.ValueOr(a.Host, "")
 	dropOthers(all, l.Cluster.ID, chosen)
+	var wals map[string]*sources.WAL
+	if len(a.Databases) > 0 { // the confirmation of the restore names the WALs that cannot be compared
+		withWAL := lists.Filter(all, func(r world.Remains) bool { return r.Readable && !r.Removed && r.Index > 0 })
+		wals, _ = lineage.ReadWALs(ctx, l, lists.Map(withWAL, func(r world.Remains) string { return r.Host }))
+	}
 	if chosen == "" {
 		best := world.BestRemains(all)
 		if best < 0 {
@@ -123,13 +130,25 @@ func observeSurvivor(ctx context.Context, l engine.Look, a survivorArgs) (s surv
 		chosen = all[best].Host
 		rival, why := all[best].Rival(all)
 		if why == "" && len(a.Databases) > 0 {
-			chosen, rival, why = pickDatabase(ctx, l, all[best], all)
+			chosen, rival, why = a.pickDatabase(all[best], all, wals)
 		}
 		if why != "" {
 			return s, fmt.Errorf("%s. Find out which is right, and name it: --var survivor=%s or --var survivor=%s, with --var even_if_behind=true", why, chosen, rival)
 		}
 	}
 	s.Verdict = world.MaySurvive(chosen, all, a.EvenIfBehind)
+	database := chosen
+	if best := world.BestRemains(all); a.Host != nil && best >= 0 {
+		database = all[best].Host
+	}
+	own := lists.Filter(a.Copies, func(c sources.Copy) bool {
+		return slices.ContainsFunc(all, func(r world.Remains) bool { return r.Host == c.Host && r.Readable && !r.Removed })
+	})
+	longest := sources.Replacement{Copies: own, WALs: wals}.FindSurvivor(database)
+	if longest != database && (a.Host == nil || longest == chosen) {
+		chosen, s.Verdict = longest, world.MaySurvive(database, all, true)
+		s.Verdict.Checks[0].Text = fmt.Sprintf("the WAL of %s is the most recent one, and has all writes of the database of %s", longest, database)
+	}
 	for _, r := range all {
 		if r.Host == chosen {
 			s.Chosen = r
@@ -140,13 +159,14 @@ func observeSurvivor(ctx context.Context, l engine.Look, a survivorArgs) (s surv
 
 // pickDatabase returns the host whose database contains the others, or that of usual if the evidence does not decide. If
 // databases have diverged, it also returns a rival, and what only each of the two has.
-func pickDatabase(ctx context.Context, l engine.Look, usual world.Remains, all []world.Remains) (host, rival, why string) {
+func (a survivorArgs) pickDatabase(usual world.Remains, all []world.Remains, wals map[string]*sources.WAL) (host, rival, why string) {
 	others := lists.Filter(all, func(r world.Remains) bool { return r.Readable && !r.Removed && r.Host != usual.Host })
 	usable := append([]world.Remains{usual}, others...)
-	withWAL := lists.Filter(usable, func(r world.Remains) bool { return r.Index > 0 })
-	// The confirmation of the restore names the WALs that cannot be compared.
-	wals, _ := lineage.ReadWALs(ctx, l, lists.Map(withWAL, func(r world.Remains) string { return r.Host }))
-	candidates := lists.Map(usable, func(r world.Remains) sources.Source { return sources.OfDatabase(r, wals[r.Host]) })
+	candidates := lists.Map(usable, func(r world.Remains) sources.Source {
+		s := sources.OfDatabase(r, wals[r.Host])
+		s.KeepsWAL = slices.ContainsFunc(a.Copies, func(c sources.Copy) bool { return c.Host == r.Host && c.CanReplay() })
+		return s
+	})
 	i, conflicts := sources.List{}.Pick(candidates)
 	best, c := candidates[i], lists.Find(conflicts, sources.Conflict.IsDiverged)
 	if c == nil {

@@ -121,7 +121,7 @@ func TestConsumeEqualsCopy(t *testing.T) {
 				before, staging := c.observe(), c.stagingDir(snaptest.RunID)
 				edits, err := c.chooseEdits(t.Context(), c.hands.Look)
 				c.must(err)
-				q := restoreRequest{Marker: c.expectedMarker(snaptest.RunID, before), Staging: staging, Edits: edits, Digests: !edits.IsZero()}
+				q := restoreRequest{Marker: c.expectedMarker(engine.Look{RunID: snaptest.RunID}, before), Staging: staging, Edits: edits, Digests: !edits.IsZero()}
 				database, standIn := filepath.Join(staging, rawformat.DatabaseFile), filepath.Join(staging, standInName)
 				steps := []func() error{
 					func() (err error) {

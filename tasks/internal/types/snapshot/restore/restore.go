@@ -72,6 +72,8 @@ type restoreArgs struct {
 	Owner          *string  `play:"owner,nosecret" doc:"The owner of the data directory." default:"cluster.user"`
 	Group          *string  `play:"group,nosecret" doc:"Its group." default:"cluster.group"`
 	accounts.Corrections
+
+	Continues *continuation `play:"continues,nosecret" doc:"Continue the cluster of the stopped member on this host whose database is the snapshot. Its whole WAL is applied by a private etcd, and its v2 keys stay. The cluster keeps cluster_id; if that is empty, the id in the inventory, if there is one. The member gets a new ID. All old members, also those in member_ids, count as removed, and their alarms are dropped." default:"a new cluster"`
 }
 
 type restoreResults struct {
@@ -135,14 +137,14 @@ func checkRestore(a restoreArgs) error {
 	if _, _, err := ComputeIDs(a.InitialCluster, a.Token, a.Name); err != nil {
 		return wrong("initial_cluster", "%v.", err)
 	}
-	return snapfile.CheckVersion(a.ServerVersion)
+	return cmp.Or(a.checkContinuation(), snapfile.CheckVersion(a.ServerVersion))
 }
 
 // expectedMarker is the marker that this restore will write, without the revision.
-func (a restoreArgs) expectedMarker(run string, s restoreState) provenance.Marker {
-	cluster, member, _ := ComputeIDs(a.InitialCluster, a.Token, a.Name) // checkRestore has checked it
+func (a restoreArgs) expectedMarker(l engine.Look, s restoreState) provenance.Marker {
+	cluster, member := a.computeIDs(l.Cluster)
 	return provenance.Marker{
-		Format: provenance.MarkerFormat, Run: run, Snapshot: a.Snapshot, Size: s.Snapshot.Size, Sum: s.Sum, Name: a.Name,
+		Format: provenance.MarkerFormat, Run: l.RunID, Snapshot: a.Snapshot, Size: s.Snapshot.Size, Sum: s.Sum, Name: a.Name,
 		PeerURLs: a.PeerURLs, InitialCluster: a.InitialCluster, Token: a.Token, RevisionBump: a.bumpOrZero(),
 		ClusterID: cluster, MemberID: member, WALDir: plans.ValueOr(a.WALDir, ""), Path: a.DataDir,
 	}
@@ -177,7 +179,7 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 			return s, err
 		}
 	}
-	want := a.expectedMarker(l.RunID, s)
+	want := a.expectedMarker(l, s)
 	for _, at := range []struct {
 		in   pathstate.State
 		path string
@@ -200,7 +202,9 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 
 // consumes reports whether the snapshot may become the database. Where only member is replaced, the data directory
 // is usually on another file system.
-func (a restoreArgs) consumes(c engine.Cluster) bool { return a.Consume && !a.memberOnly(c) }
+func (a restoreArgs) consumes(c engine.Cluster) bool {
+	return a.Consume && a.Continues == nil && !a.memberOnly(c)
+}
 
 // recallConsumed takes what the snapshot was from the marker of an attempt that has consumed it, if there is one.
 func (s *restoreState) recallConsumed(ctx context.Context, l engine.Look, a restoreArgs) error {
@@ -233,10 +237,10 @@ func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Plann
 	if p.Unknown["data_dir"] || p.Unknown["wal_dir"] {
 		planned.Unknown = append(planned.Unknown, "wal_dir")
 	}
-	if p.Unknown["initial_cluster"] || p.Unknown["initial_cluster_token"] || p.Unknown["name"] {
+	if p.Unknown["initial_cluster"] || p.Unknown["initial_cluster_token"] || p.Unknown["name"] || p.Unknown["continues"] {
 		planned.Unknown = append(planned.Unknown, "cluster_id", "member_id")
 	} else {
-		r.ClusterID, r.MemberID, _ = ComputeIDs(a.InitialCluster, a.Token, a.Name) // checkRestore has checked it
+		r.ClusterID, r.MemberID = a.computeIDs(p.Cluster)
 	}
 	if p.Observed && s.Done {
 		return engine.Planned{Summary: fmt.Sprintf("%q: already restored", a.DataDir)}, r
@@ -257,6 +261,9 @@ func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Plann
 	}
 	if a.bumpOrZero() > 0 {
 		planned.Details = append(planned.Details, engine.Detail{Name: "revision_bump", Value: fmt.Sprintf("%d, earlier revisions are marked as compacted", a.bumpOrZero())})
+	}
+	if a.Continues != nil {
+		planned.Details = append(planned.Details, engine.Detail{Name: "old members", Value: "count as removed, and exit if they come back"})
 	}
 	if a.RenewLeases {
 		planned.Details = append(planned.Details, engine.Detail{Name: "leases", Value: "get new IDs"})
@@ -303,7 +310,7 @@ func usedText(current bool, dirs []string) string {
 }
 
 func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreState) (restoreResults, error) {
-	want := a.expectedMarker(h.RunID, s)
+	want := a.expectedMarker(h.Look, s)
 	log, apart := a.logDir(h.Cluster, h.RunID)
 	r := restoreResults{ClusterID: want.ClusterID, MemberID: want.MemberID, DataDir: a.DataDir, WALDir: log, Revision: s.Revision}
 	if s.Done {
@@ -364,7 +371,7 @@ func (a restoreArgs) listLeft(l engine.Look, s restoreState) (left []string) {
 
 // makeDataDir creates the data directory under its temporary name, with its marker.
 func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreState) (provenance.Marker, error) {
-	want, staging := a.expectedMarker(h.RunID, s), a.stagingDir(h.RunID)
+	want, staging := a.expectedMarker(h.Look, s), a.stagingDir(h.RunID)
 	t, err := onhost.Find(ctx, h.Host)
 	if err != nil {
 		return provenance.Marker{}, engine.Definite(err)
@@ -402,6 +409,11 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 		q.MemberTo, q.Workplace.Dir = staging, path.Dir(h.Cluster.DataDir)
 	}
 	var made provenance.Marker
+	if a.Continues != nil {
+		q.Old, q.Former = a.findOldDirs(), a.Continues.MemberIDs
+		err := t.Do(ctx, h.Host, h.Progress, "snapshot-continue", q, &made)
+		return made, snapfile.DefiniteIfAnswered(err)
+	}
 	if consumes {
 		err := t.Do(ctx, h.Host, h.Progress, "snapshot-consume", q, &made)
 		return made, snapfile.DefiniteIfAnswered(snapfile.AsDamaged(a.Snapshot, err))
@@ -423,7 +435,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, s restoreSt
 // settleRestore reads the markers: only a complete directory has one.
 func settleRestore(ctx context.Context, l engine.Look, a restoreArgs, before restoreState) (engine.Settlement, restoreResults, error) {
 	s, err := observeRestore(ctx, l, a)
-	want := a.expectedMarker(l.RunID, s)
+	want := a.expectedMarker(l, s)
 	log, _ := a.logDir(l.Cluster, l.RunID)
 	r := restoreResults{ClusterID: want.ClusterID, MemberID: want.MemberID, DataDir: a.DataDir, WALDir: log, Revision: s.Revision}
 	switch {
@@ -489,6 +501,10 @@ type restoreRequest struct {
 	LastRevision  int64             `json:"last_revision"`
 	Workplace     owner.Workplace   `json:"workplace,omitzero"`
 	Edits         renewal.Edits     `json:"edits,omitzero"` // without Skip, which only the host can compute
+
+	// For snapshot-continue: the data of the member, and the IDs of further members that its cluster has had.
+	Old    rawformat.Dirs `json:"old,omitzero"`
+	Former []string       `json:"former,omitempty"`
 }
 
 // log returns the directory in which the log is created.

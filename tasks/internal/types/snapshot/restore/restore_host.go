@@ -63,25 +63,31 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m p
 	if m.Digest, err = q.digest(ctx, dir); err != nil {
 		return m, err
 	}
+	return m, q.seal(root, m)
+}
+
+// seal syncs the new data to disk, and then writes its marker.
+func (q restoreRequest) seal(root onhost.Root, m provenance.Marker) error {
+	dir, log := root.Path(q.Staging), root.Path(q.log())
 	if err := errors.Join(syncTree(log), journal.SyncDir(filepath.Dir(log)), syncTree(dir)); err != nil {
-		return m, err
+		return err
 	}
 	of := dir
 	if q.MemberTo != "" {
 		of = filepath.Join(dir, "member")
 	}
 	if err := localdisk.WriteDurably(filepath.Join(of, provenance.MarkerName), m); err != nil {
-		return m, err
+		return err
 	}
 	if q.MemberTo != "" {
 		if err := os.Rename(of, root.Path(q.MemberTo)); err != nil {
-			return m, err
+			return err
 		}
 		if err := os.Remove(dir); err != nil {
-			return m, err
+			return err
 		}
 	}
-	return m, journal.SyncDir(filepath.Dir(dir))
+	return journal.SyncDir(filepath.Dir(dir))
 }
 
 // editCopy makes the edits in a data directory that has a copy of the snapshot.

@@ -149,7 +149,7 @@ func TestBumpIsEnough(t *testing.T) {
 	for bump, fine := range map[int64]bool{988: false, 989: true} {
 		dir := filepath.Join(t.TempDir(), "etcd")
 		a := restoreArgs{Snapshot: path, DataDir: dir, Name: "m1", PeerURLs: []string{snaptest.Peer}, InitialCluster: "m1=" + snaptest.Peer, Token: "new", RevisionBump: &bump, MarkCompacted: true}
-		m, err := restoreOnHost(t.Context(), "", restoreRequest{Marker: a.expectedMarker(snaptest.RunID, stateOf(t, path)), Staging: dir, LastRevision: 1000})
+		m, err := restoreOnHost(t.Context(), "", restoreRequest{Marker: a.expectedMarker(engine.Look{RunID: snaptest.RunID}, stateOf(t, path)), Staging: dir, LastRevision: 1000})
 		switch {
 		case fine && (err != nil || m.Revision != 1001):
 			t.Errorf("bump %d: %+v, %v", bump, m, err)

@@ -14,6 +14,7 @@ func Verbs() []onhost.Verb {
 	return []onhost.Verb{
 		onhost.Define("snapshot-restore", inWorkplace(restoreOnHost)),
 		onhost.Define("snapshot-consume", inWorkplace(consumeOnHost)),
+		onhost.Define("snapshot-continue", inWorkplace(continueOnHost)),
 		onhost.Define("snapshot-unpack", unpackSnapshot),
 	}
 }

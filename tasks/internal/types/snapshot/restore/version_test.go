@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/snapfile"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/testkit/snaptest"
@@ -34,7 +35,7 @@ func TestTooNew(t *testing.T) {
 	path := snaptest.Taken(t)
 	dir := filepath.Join(t.TempDir(), "etcd")
 	a := restoreArgs{Snapshot: path, DataDir: dir, Name: "m1", PeerURLs: []string{snaptest.Peer}, InitialCluster: "m1=" + snaptest.Peer, Token: "new"}
-	q := restoreRequest{Marker: a.expectedMarker("run", stateOf(t, path)), Staging: dir, ServerVersion: "3.6"}
+	q := restoreRequest{Marker: a.expectedMarker(engine.Look{RunID: "run"}, stateOf(t, path)), Staging: dir, ServerVersion: "3.6"}
 	if _, err := restoreOnHost(t.Context(), "", q); err == nil || !strings.Contains(err.Error(), "the snapshot is from etcd 3.7") {
 		t.Errorf("restored for a server that is too old: %v", err)
 	}

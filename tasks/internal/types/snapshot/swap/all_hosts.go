@@ -21,7 +21,7 @@ import (
 type allHosts struct {
 	hosts      []world.HostEvidence
 	restorings []world.Restoring
-	omitted    world.Verdict
+	verdict    world.Verdict // on omitted members and later writes
 	err        error
 }
 
@@ -41,11 +41,14 @@ func (a swapArgs) readAllHosts(ctx context.Context, l engine.Look) allHosts {
 		markers.Go(func() { all.restorings, markerErr = readRestorings(ctx, l, a) })
 		all.hosts, _, hostErr = oldhosts.InspectHosts(ctx, l, a.Lost, isPlan) // a plan has to notice the settings that it changes
 		markers.Wait()
-		all.omitted = a.judgeOmitted(ctx, l, all.hosts)
+		all.verdict = a.judgeOmitted(ctx, l, all.hosts)
+		if a.KeepsAll {
+			all.verdict.Checks = append(all.verdict.Checks, judgeLaterWrites(findLaterWrites(ctx, l, a.Lost), l.RunID).Checks...)
+		}
 		all.err = cmp.Or(hostErr, markerErr)
 		return all
 	}
-	return readOnce(l, read, a.Restored, a.dataDir(l.Cluster), a.Lost, a.LostMembers)
+	return readOnce(l, read, a.Restored, a.dataDir(l.Cluster), a.Lost, a.LostMembers, a.KeepsAll)
 }
 
 // readRestorings reads from all hosts at once what they were restored from in this run.

@@ -6,10 +6,12 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/v2data"
+	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
 
 // What a swap has to know of the whole cluster that it ends.
@@ -40,13 +42,30 @@ func findLossOfSwap(ctx context.Context, l engine.Look, a swapArgs, w *world.Wor
 	return readOnce(l, func() engine.Loss { return a.findLoss(ctx, l, w.Cluster) }, a.Lost, w.Cluster.Replaced, consent.Until.UnixNano())
 }
 
+func findLaterWrites(ctx context.Context, l engine.Look, lost []string) engine.Loss {
+	if l.Consent == nil {
+		return engine.Loss{}
+	}
+	return oldcluster.FindLaterWrites(ctx, l, listUnswapped(ctx, l, lists.Without(l.Cluster.Members, lost...)))
+}
+
+// judgeLaterWrites refuses to give up writes whose revisions the new data would use again.
+func judgeLaterWrites(later engine.Loss, run string) world.Verdict {
+	if later.Typed == "" {
+		return world.Verdict{}
+	}
+	return world.Verdict{Checks: []world.Check{plans.Check("keeps-all-writes", false,
+		"to keep these writes, run "+advice.Inline("abort", run)+", and start the job again",
+		"the cluster would lose %s, and would use their revisions again", later.What)}}
+}
+
 func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster) engine.Loss {
-	if oldcluster.MayHaveLaterWrites(l) {
-		if loss := oldcluster.FindLaterWrites(ctx, l, listUnswapped(ctx, l, a.listHosts(l.Cluster))); loss.Typed != "" {
-			return loss
+	if !a.KeepsAll { // else the guard refuses
+		if later := findLaterWrites(ctx, l, a.Lost); later.Typed != "" {
+			return later
 		}
 	}
-	if c.Replaced {
+	if c.Replaced || a.KeepsV2 {
 		return engine.Loss{}
 	}
 	return v2data.FindLoss(ctx, l, c, a.listHosts(l.Cluster), nil)

@@ -6,9 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/oldcluster"
 )
 
 // LossCheckType fails where a swap would ask, so that a rescue can start the old members again before anybody answers.
@@ -27,17 +25,17 @@ func LossCheckType() *engine.Type {
 }
 
 type lossCheckArgs struct {
-	Lost []string `play:"lost,nosecret" doc:"Names of hosts that are permanently lost." default:"none"`
+	Lost     []string `play:"lost,nosecret" doc:"Names of hosts that are permanently lost." default:"none"`
+	KeepsAll bool     `play:"keeps_all" doc:"As in etcd_data_swap: the writes cannot be given up." default:"false"`
 }
 
 func observeLossCheck(ctx context.Context, l engine.Look, a lossCheckArgs) (none struct{}, _ error) {
 	if l.Consent == nil || !l.Consent.IsCounted() {
 		return none, nil
 	}
-	loss := oldcluster.FindLaterWrites(ctx, l, listUnswapped(ctx, l, lists.Without(l.Cluster.Members, a.Lost...)))
-	if loss.Typed == "" {
-		oldcluster.NoteCovered(l)
-		return none, nil
+	loss := findLaterWrites(ctx, l, a.Lost)
+	if loss.Typed == "" || a.KeepsAll {
+		return none, judgeLaterWrites(loss, l.RunID).Err()
 	}
 	return none, fmt.Errorf("the cluster would also lose %s, so no data was changed. %s To give them up, run %s",
 		loss.What, loss.Detail, advice.Inline("resume", l.RunID, "--yes", "--confirm", loss.Typed))

@@ -51,6 +51,8 @@ type swapArgs struct {
 	Endpoints      []string `play:"endpoints,url" doc:"Client URLs of the new cluster, if they differ from the inventory's, as during a quarantine." default:"those of the inventory"`
 	Lost           []string `play:"lost" doc:"Names of hosts that are permanently lost. They need not be stopped, but no member may answer there." default:"none"`
 	LostMembers    []string `play:"lost_members,nosecret" doc:"Names or IDs of members that the inventory omits, and that are permanently lost. No member may answer at their peer URLs." default:"none"`
+	KeepsV2        bool     `play:"keeps_v2" doc:"The restored data has the v2 keys of the old cluster, so no confirmation is needed for them." default:"false"`
+	KeepsAll       bool     `play:"keeps_all" doc:"The restored data has all writes of the old cluster, and its revision was not raised for that reason. Later writes then cannot be given up." default:"false"`
 }
 
 type swapResults struct {
@@ -70,8 +72,8 @@ type swapState struct {
 	Hosts      []world.HostEvidence `json:"hosts"`
 	Restorings []world.Restoring    `json:"same"` // what each host was restored from
 
-	omitted world.Verdict
-	marker  provenance.Marker // of the restored directory
+	ofCluster world.Verdict
+	marker    provenance.Marker // of the restored directory
 }
 
 func (a swapArgs) dataDir(c engine.Cluster) string { return plans.ValueOr(a.DataDir, c.DataDir) }
@@ -95,7 +97,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (swapState, err
 	own.Wait()
 	err := cmp.Or(ownErr, all.err)
 	s.Looked, s.Hosts, s.Restorings = err == nil, all.hosts, all.restorings
-	s.omitted = all.omitted
+	s.ofCluster = all.verdict
 	return s, err
 }
 
@@ -192,7 +194,7 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 		return v
 	}
 	v.Checks = append(v.Checks, w.Cluster.MayReplace(s.Hosts, false).Checks...)
-	v.Checks = append(v.Checks, s.omitted.Checks...)
+	v.Checks = append(v.Checks, s.ofCluster.Checks...)
 	v.Checks = append(v.Checks, world.MaySwap(world.Replacing{
 		Host: host, Data: s.Data.Exists && s.Restored.Exists, Mount: s.Data.Mount, Aside: s.Aside.Exists, OneFS: s.OneFS, Restored: s.Whole,
 	}).Checks...)

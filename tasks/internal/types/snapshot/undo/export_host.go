@@ -16,7 +16,6 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v2store"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -97,14 +96,15 @@ func writeExport(ctx context.Context, root onhost.Root, q rebuildRequest) (head 
 	if err != nil {
 		return head, err
 	}
-	s, err := makeRaftSnapshot(store, members, old.Observation, uint64(q.RaiseTo))
+	cluster := renewal.Membership{Members: members, Removed: old.Gone, Version: old.Version, Term: old.Term + 1, Index: uint64(q.RaiseTo)}
+	s, err := cluster.MakeSnapshot(store)
 	if err != nil {
 		return head, err
 	}
 	edits := q.Edits
 	edits.Skip, edits.Index, edits.LeaseSeed = world.Skip{From: replayed.Revision, To: q.RaiseTo}, uint64(q.RaiseTo), strconv.FormatInt(q.RaiseTo, 10)
 	head = exportHead{RaiseTo: q.RaiseTo}
-	if head.SHA256, err = editExport(ctx, root.Path(q.Database), replayed.Size, edits, members, s.GetMetadata()); err != nil {
+	if head.SHA256, err = editExport(ctx, root.Path(q.Database), replayed.Size, edits, cluster); err != nil {
 		return head, err
 	}
 	return head, writeRaftFile(root.Path(q.Raft), head, s)
@@ -126,46 +126,13 @@ func convertMembers(listed []memberdata.OutlineMember, clientURLs map[string][]s
 	return members, nil
 }
 
-// makeRaftSnapshot puts the members into the v2 store, where etcd up to 3.5 reads them.
-func makeRaftSnapshot(store v2store.Store, members []*membership.Member, old memberdata.Observation, index uint64) (*raftpb.Snapshot, error) {
-	_, _ = store.Delete(membership.StoreMembersPrefix, true, true) // it is missing without an earlier raft snapshot
-	keys, conf := map[string]string{}, &raftpb.ConfState{AutoLeave: new(false)}
-	for _, m := range members {
-		raft, _ := json.Marshal(m.RaftAttributes) // these have only texts
-		own, _ := json.Marshal(m.Attributes)
-		keys[path.Join(membership.MemberStoreKey(m.ID), "raftAttributes")] = string(raft)
-		keys[membership.MemberAttributesStorePath(m.ID)] = string(own)
-		if m.IsLearner {
-			conf.Learners = append(conf.Learners, uint64(m.ID))
-		} else {
-			conf.Voters = append(conf.Voters, uint64(m.ID))
-		}
-	}
-	for _, id := range old.Gone {
-		isListed := keys[path.Join(membership.StoreMembersPrefix, id, "raftAttributes")] != "" // as after a restore by etcdctl 3.4
-		if !isListed {
-			keys["/0/removed_members/"+id] = ""
-		}
-	}
-	if old.Version != "" {
-		keys[membership.StoreClusterVersionKey()] = old.Version
-	}
-	for key, value := range keys {
-		if _, err := store.Set(key, false, value, v2store.TTLOptionSet{}); err != nil {
-			return nil, err
-		}
-	}
-	data, err := store.SaveNoCopy()
-	return &raftpb.Snapshot{Data: data, Metadata: &raftpb.SnapshotMetadata{Index: &index, Term: new(old.Term + 1), ConfState: conf}}, err
-}
-
 // editExport turns a snapshot into the database of a raft snapshot, and returns its SHA-256.
-func editExport(ctx context.Context, file string, size int64, edits renewal.Edits, members []*membership.Member, at *raftpb.SnapshotMetadata) (string, error) {
+func editExport(ctx context.Context, file string, size int64, edits renewal.Edits, cluster renewal.Membership) (string, error) {
 	if err := os.Truncate(file, size-dbrows.SumSize); err != nil {
 		return "", err
 	}
 	err := dbcheck.Edit(file, func(db *bbolt.DB) error {
-		err := edits.Apply(db, func(tx *bbolt.Tx) error { return putRaftState(tx, members, at) })
+		err := edits.Apply(db, cluster.Store)
 		return errors.Join(err, db.View(func(tx *bbolt.Tx) error {
 			size = tx.Size()
 			return nil
@@ -184,23 +151,6 @@ func editExport(ctx context.Context, file string, size int64, edits renewal.Edit
 	}
 	sums, err := dbrows.ComputeSums(ctx, f, size)
 	return sums.File, err
-}
-
-// putRaftState makes the database agree with the raft snapshot. etcd 3.4 stores neither a term nor the voters there.
-func putRaftState(tx *bbolt.Tx, members []*membership.Member, at *raftpb.SnapshotMetadata) error {
-	var entries []renewal.Entry
-	for _, m := range members {
-		text, _ := json.Marshal(m) // it has only texts and numbers
-		entries = append(entries, renewal.Entry{Name: []byte(m.ID.String()), Value: text})
-	}
-	voters, _ := json.Marshal(at.GetConfState()) // it has only numbers
-	meta, err := tx.Bucket([]byte(dbrows.MetaBucket)), renewal.ReplaceBucket(tx, dbrows.MemberBucket, entries)
-	for name, value := range map[string][]byte{"term": dbrows.EncodeNumber(at.GetTerm()), "confState": voters} {
-		if meta.Get([]byte(name)) != nil {
-			err = errors.Join(err, meta.Put([]byte(name), value))
-		}
-	}
-	return err
 }
 
 func writeRaftFile(file string, head exportHead, s *raftpb.Snapshot) error {

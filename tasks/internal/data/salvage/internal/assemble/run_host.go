@@ -80,7 +80,7 @@ func Run(ctx context.Context, _ onhost.Root, q Request) (Report, error) {
 	return j.finish(ctx, r)
 }
 
-func (j *job) open(ctx context.Context) error {
+func (j *job) readWAL() error {
 	j.say("reading the WAL")
 	var files []entries.File
 	for _, path := range j.WAL {
@@ -91,6 +91,13 @@ func (j *job) open(ctx context.Context) error {
 		files = append(files, entries.File{Name: filepath.Base(path), Content: content})
 	}
 	j.wal = entries.Read(files)
+	return nil
+}
+
+func (j *job) open(ctx context.Context) error {
+	if err := j.readWAL(); err != nil {
+		return err
+	}
 	j.say("reading the pages of the database")
 	image, err := j.mapFile(j.Database)
 	if err != nil {
@@ -178,10 +185,13 @@ func (j *job) findNewestRoot() *pages.Root {
 	return nil
 }
 
+// versionEntry is in dbrows.ClusterBucket.
+const versionEntry = "clusterVersion"
+
 // findDataVersion returns the cluster's minor version, such as 3.5; "" if it is not known.
 func (j *job) findDataVersion() string {
 	cluster, _ := j.findNewestRoot().Read(dbrows.ClusterBucket) // it is empty then
-	return releases.Minor(string(cluster["clusterVersion"]))
+	return releases.Minor(string(cluster[versionEntry]))
 }
 
 func (j *job) say(format string, args ...any) {

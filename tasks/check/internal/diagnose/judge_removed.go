@@ -1,0 +1,70 @@
+package diagnose
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/memberlist"
+)
+
+// A recovery keeps the cluster's ID, and removes all old members. Those that come back, and reach each other but no
+// recovered member, do not learn that. They may form a quorum.
+
+// judgeRemovedQuorum reports whether such members serve, and adds that finding. It offers no run, because clients may have
+// written to them.
+func (j *judge) judgeRemovedQuorum() bool {
+	p := j.findRemovedByLists()
+	if p == nil {
+		p = j.findRemovedByData()
+	}
+	if p != nil {
+		j.add(Critical, "several-clusters", wholeCluster, *p).require(NeedData)
+	}
+	return p != nil
+}
+
+// findRemovedByLists is for two sides that both answer. Only the earlier one lists the addresses of the other.
+func (j *judge) findRemovedByLists() *RemovedMembersServe {
+	if len(j.Instances) != 2 {
+		return nil
+	}
+	first, second := j.Instances[0], j.Instances[1]
+	switch firstIsOld, secondIsOld := j.listsHostOf(first, second), j.listsHostOf(second, first); {
+	case firstIsOld && !secondIsOld:
+		return &RemovedMembersServe{Removed: first.Hosts, Recovered: second.Hosts}
+	case secondIsOld && !firstIsOld:
+		return &RemovedMembersServe{Removed: second.Hosts, Recovered: first.Hosts}
+	}
+	return nil
+}
+
+func (j *judge) listsHostOf(i, other facts.Instance) bool {
+	listed := lists.FlatMap(i.Members, func(m memberlist.Member) []string { return m.PeerURLs })
+	isListed := func(host string) bool { return world.SharesAddress(j.Spec(host).Member.PeerURLs, listed) }
+	return len(i.Hosts) > 0 && !i.HasDefaultIdentity() && slices.ContainsFunc(other.Hosts, isListed)
+}
+
+// findRemovedByData is for recovered members that do not answer. Their data records the others as removed.
+func (j *judge) findRemovedByData() *RemovedMembersServe {
+	if !j.HasQuorum() {
+		return nil
+	}
+	serving := lists.Filter(j.Cluster.Members, func(m world.Member) bool { return m.Standing == world.Serves })
+	_, applied := j.Progress()
+	recovered := j.hostsThat(func(h *facts.Host) bool {
+		d := h.Data
+		if d == nil || d.Cluster != j.Cluster.ID || d.Removed {
+			return false
+		}
+		isRaised := d.Index > max(applied, world.LargeStep) // members that were forced by hand remove each other
+		isKept := func(m world.Member) bool { return !slices.Contains(d.Gone, m.ID) }
+		return isRaised && !slices.ContainsFunc(serving, isKept)
+	})
+	if len(recovered) == 0 {
+		return nil
+	}
+	return &RemovedMembersServe{Removed: lists.Map(serving, func(m world.Member) string { return cmp.Or(m.Host, m.Label()) }), Recovered: recovered}
+}

@@ -1,0 +1,107 @@
+package sources
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// A cluster without a quorum continues with the database of one member, the survivor, and with its whole WAL.
+
+// CanReplay reports whether the WAL can be applied to the database.
+func (c Copy) CanReplay() bool { return c.IsIntact && c.HasWAL() }
+
+// FindSurvivor returns the host with the most recent WAL, among those that get all writes of the best database by
+// applying it. best is the host of that database, and stays the choice if no other has more.
+func (r Replacement) FindSurvivor(best string) string {
+	database := lists.Find(r.Copies, func(c Copy) bool { return c.Host == best })
+	if database == nil {
+		return best
+	}
+	chosen := *database
+	for _, c := range r.Copies {
+		isLater := !chosen.CanReplay() || c.End.IsAfter(chosen.End)
+		if isLater && c.IsUsable && !c.IsRemoved && r.leadsTo(c, *database) {
+			chosen = c
+		}
+	}
+	return chosen.Host
+}
+
+// leadsTo reports whether the replay of c's WAL passes the state of another database.
+func (r Replacement) leadsTo(c, other Copy) bool {
+	replayed, database := r.describeMember(c), r.describeMember(other)
+	hasForked := replayed.WAL != nil && database.WAL != nil && !Compare(replayed.WithWholeWAL(), database, Evidence{}).Covers()
+	isOtherCluster := other.End.ClusterID != "" && other.End.ClusterID != c.End.ClusterID
+	switch {
+	case !c.CanReplay() || isOtherCluster || hasForked || c.End.Index < other.Applied:
+		return false
+	case c.Revision == other.Revision:
+		return c.KeysHash == other.KeysHash
+	}
+	mayBeOverruled := c.Commit < other.Applied && (!other.HasWAL() || c.End.Term < other.End.Term)
+	lacking := other.Revision - c.Revision
+	return !mayBeOverruled && lacking > 0 && c.Applied < other.Applied && c.Missed == 0 && lacking <= min(c.Pending, int64(other.Applied-c.Applied))
+}
+
+// Continue returns what is kept if the cluster continues with the member whose database is the source. Only the replay
+// shows which entries make a revision. So the result has the highest revision that it is certain to reach, and a count
+// is never too small.
+func (r Replacement) Continue(database Source) Kept {
+	k := Kept{Source: database, IsContinued: true}
+	own := lists.Find(r.Copies, func(c Copy) bool { return c.Host == k.Name })
+	if own == nil || !own.CanReplay() || own.End.Index <= k.Applied {
+		return k
+	}
+	for _, other := range r.Copies {
+		if other.IsUsable && r.leadsTo(*own, other) {
+			k.Revision = max(k.Revision, other.Revision)
+		}
+	}
+	k.Kind, k.KeysHash, k.Applied, k.WAL = Salvage, "", own.End.Index, r.WALs[k.Name]
+	k.Files = Progress{k.Revision, k.Applied}
+	return k
+}
+
+// hasAllCommits reports whether the survivor's WAL is the most recent one, and the voters without intact data are too
+// few to have committed an entry on their own. A WAL alone proves nothing: only its database shows that it was cut.
+func hasAllCommits(copies []Copy, survivor string) bool {
+	own := lists.Find(copies, func(c Copy) bool { return c.Host == survivor })
+	if own == nil || !own.CanReplay() || len(own.Voters) == 0 {
+		return false
+	}
+	read := lists.Map(lists.Filter(copies, Copy.CanReplay), func(c Copy) string { return c.MemberID })
+	isLater := func(c Copy) bool { return c.HasWAL() && c.End.IsAfter(own.End) }
+	return len(lists.Without(own.Voters, read...)) < world.Quorum(len(own.Voters)) && !slices.ContainsFunc(copies, isLater)
+}
+
+// ListSuperseded returns the hosts whose members a recovery of one of the other copies has removed. They may not know it,
+// and may have formed a quorum since. Their revisions and indexes then count other writes than those of that copy.
+func ListSuperseded(copies []Copy) (hosts []string) {
+	for _, c := range copies {
+		if slices.ContainsFunc(copies, c.isSupersededBy) {
+			hosts = append(hosts, c.Host)
+		}
+	}
+	return hosts
+}
+
+func (c Copy) isSupersededBy(later Copy) bool {
+	isRaised := later.Applied > max(c.End.Index, c.Applied, world.LargeStep)
+	sharesVoter := slices.ContainsFunc(c.Voters, func(id string) bool { return !slices.Contains(later.Gone, id) })
+	return isRaised && slices.Contains(later.Gone, c.MemberID) && !sharesVoter
+}
+
+// setSupersededAside moves these copies to Others, unless the kept data is one of them, and returns the doubts.
+func (r *Replacement) setSupersededAside(k Kept) (doubts []string) {
+	hosts := ListSuperseded(r.Copies)
+	if len(hosts) == 0 || slices.Contains(hosts, k.Name) {
+		return nil
+	}
+	isAside := func(c Copy) bool { return slices.Contains(hosts, c.Host) }
+	r.Others = slices.Concat(r.Others, lists.Filter(r.Copies, isAside))
+	r.Copies = slices.DeleteFunc(slices.Clone(r.Copies), isAside)
+	return []string{"any writes that only " + strings.Join(hosts, ", ") + " had, whose members an earlier recovery has removed"}
+}
