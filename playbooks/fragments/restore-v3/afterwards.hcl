@@ -17,7 +17,7 @@ task "etcd_data_dir" "data_set_aside" {
 task "etcd_final_loss" "final_loss" {
   count    = task.loss.count
   copies   = [for d in task.data_set_aside : d.copy]
-  revision = var.keep_cluster ? task.restore[local.restored[0].name].revision - local.bump : task.save.revision
+  revision = task.save.revision
 }
 
 # These checks show only the current state: a resumed run repeats them.

@@ -149,6 +149,9 @@ func planEdits(p engine.Planning, a args, s state) (engine.Planned, results) {
 		return engine.Planned{Summary: "already configured"}, s.results()
 	}
 	planned := engine.Planned{Needed: true, Summary: s.summarize(), Action: a.nameSteps(s.steps, p.Host)}
+	if s.Like != "" { // the same task may configure that host first, so that fewer of its settings differ
+		planned.Unknown = []string{"settings"}
+	}
 	hasOwnSettings := s.Like == "" && !a.Bootstraps
 	for _, e := range s.Edits {
 		planned.Diffs = append(planned.Diffs, engine.Diff{
