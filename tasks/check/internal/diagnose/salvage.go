@@ -17,8 +17,12 @@ func (j *judge) listSalvageable() []string {
 	}
 	best := j.state.Rank().Best
 	// A recovery would apply such a WAL, but only its replay shows whether it goes beyond the backup.
-	mayBeatBackup := func(h *facts.Host) bool { return best != nil && best.Source != nil && j.isOwnData(h) && h.Data.Ahead > 0 }
-	hosts := j.hostsThat(func(h *facts.Host) bool { return mayBeatBackup(h) || (j.hasWALWithoutDatabase(h) && !j.isCoveredByDatabase(h)) })
+	mayBeatBackup := func(h *facts.Host) bool {
+		return best != nil && best.Source != nil && j.isOwnData(h) && h.Data.Ahead > 0
+	}
+	hosts := j.hostsThat(func(h *facts.Host) bool {
+		return mayBeatBackup(h) || (j.hasWALWithoutDatabase(h) && !j.isCoveredByDatabase(h))
+	})
 	foreseen := lists.Map(hosts, func(host string) sources.Source { return j.Host(host).ForeseeSalvage() })
 	return lists.Map(sources.List{}.Sort(foreseen), func(s sources.Source) string { return s.Name })
 }

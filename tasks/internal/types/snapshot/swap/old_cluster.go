@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -59,16 +60,21 @@ func judgeLaterWrites(later engine.Loss, run string) world.Verdict {
 		"the cluster would lose %s, and would use their revisions again", later.What)}}
 }
 
+// findLoss makes both searches at once, because the cluster is down meanwhile.
 func (a swapArgs) findLoss(ctx context.Context, l engine.Look, c world.Cluster) engine.Loss {
+	var later, v2Keys engine.Loss
+	var search sync.WaitGroup
 	if !a.KeepsAll { // else the guard refuses
-		if later := findLaterWrites(ctx, l, a.Lost); later.Typed != "" {
-			return later
-		}
+		search.Go(func() { later = findLaterWrites(ctx, l, a.Lost) })
 	}
-	if c.Replaced || a.KeepsV2 {
-		return engine.Loss{}
+	if !c.Replaced && !a.KeepsV2 {
+		v2Keys = v2data.FindLoss(ctx, l, c, a.listHosts(l.Cluster), nil)
 	}
-	return v2data.FindLoss(ctx, l, c, a.listHosts(l.Cluster), nil)
+	search.Wait()
+	if later.Typed != "" {
+		return later
+	}
+	return v2Keys
 }
 
 func listUnswapped(ctx context.Context, l engine.Look, hosts []string) []string {
