@@ -7,12 +7,15 @@ package oldcluster
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/onhost"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/provenance"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/host/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/host/inspect"
 )
 
@@ -23,11 +26,18 @@ const hostTimeout = 5 * time.Minute
 func askHost[A any](ctx context.Context, l engine.Look, host, verb string, newRequest func(rawformat.Dirs) any) (answer A, err error) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
-	r, start, err := inspect.ReadStart(ctx, l, host)
-	if r == nil { // without a unit, the data may still be in the inventory's directory
+	if l.At == nil || host == "" {
+		return answer, errors.New("its host is not in the inventory")
+	}
+	r, err := l.At(ctx, host)
+	if err != nil {
 		return answer, err
 	}
+	var start etcdunit.Host
+	var reading sync.WaitGroup
+	reading.Go(func() { _, start, _ = inspect.ReadStart(ctx, l, host) }) // without a unit, the data may still be in the inventory's directory
 	tool, err := onhost.Find(ctx, r)
+	reading.Wait()
 	if err != nil {
 		return answer, err
 	}
