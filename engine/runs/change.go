@@ -23,6 +23,7 @@ func stagesOfChange() []stage {
 		(*change).observeState,
 		(*change).findEarlierChange,
 		(*change).planFromState,
+		(*change).refuseRemovedMembers,
 		(*change).checkRemoval,
 		(*change).checkRest,
 		(*change).checkOtherClusters,

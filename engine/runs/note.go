@@ -38,7 +38,22 @@ func (r *runner) openNotes(ctx context.Context, plan *Plan) {
 
 // endNote tells the hosts that the run has ended. end is a value of Note.End.
 func (r *runner) endNote(ctx context.Context, end string) {
-	r.notes.End(ctx, end, readState(r, (*history.State).WasAnySent))
+	made := readState(r, func(s *history.State) *lease.Made {
+		if !s.Replaced {
+			return nil
+		}
+		return runnote.DescribeMade(&r.world.Cluster)
+	})
+	r.notes.End(ctx, end, made, readState(r, (*history.State).WasAnySent))
+}
+
+// refuseRemovedMembers keeps a run from beginning its changes on members that a recovery has removed.
+func (c *change) refuseRemovedMembers(context.Context) (stageEnd, error) {
+	if !c.changesCluster() || readState(c.runner, (*history.State).WasAnySent) {
+		return nextStage, nil
+	}
+	notes := c.notes.List()
+	return nextStage, readState(c.runner, func(*history.State) error { return runnote.CheckNotRemoved(notes, &c.world.Cluster) })
 }
 
 // endNoteAfterFailure ends the note of a run that has stopped without leaving anything for others to finish.

@@ -16,6 +16,13 @@ import (
 // being started.
 const MaskDropin = "zz-etcdplay-masked.conf"
 
+// NotRemovedCheck is the ID of the check that refuses work on members that a recovery has removed, and RemovedHelp is its Help.
+const (
+	NotRemovedCheck = "not-removed"
+	RemovedHelp     = "stop etcd on their hosts with systemctl, and start the recovered members. " +
+		"If those are lost too, stop etcd all the same, and run recover-quorum-v3 with the recovered hosts in lost"
+)
+
 // HostEvidence is what is known of one host of the cluster at the moment in which the
 // cluster's data is replaced: whether a member of the old cluster runs there, or
 // could be started.
@@ -123,7 +130,7 @@ type Remains struct {
 
 // MaySurvive is Q13: the verdict on continuing the cluster with the data of the
 // host chosen. Of all readable data, its own has to go furthest, so that the least
-// is lost. That of a learner has to be better than that of a voter. With consent, any learner or
+// is lost. A learner needs the best database, or a better WAL than all voters. With consent, any learner or
 // less data is allowed.
 func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	i := slices.IndexFunc(all, func(r Remains) bool { return r.Host == chosen })
@@ -138,13 +145,14 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	}
 	c := all[i]
 	hasVoter := slices.ContainsFunc(all, func(r Remains) bool { return r.Readable && !r.Removed && !r.Learner })
-	learnerBeatsVoters := hasVoter && all[BestRemains(all)].Learner
+	hasDatabase := c.Revision > 0 // a WAL alone would be forced, which needs a voter
+	isLearnerBest := (hasVoter || hasDatabase) && all[max(BestRemains(all), 0)].Learner
 	switch {
 	case c.Removed:
 		q.Text = fmt.Sprintf("the member on %s was removed from its cluster", chosen)
 		q.Help = "choose another host: this member's data lacks everything that was written after its removal"
 		return Verdict{Checks: []Check{q}}
-	case c.Learner && !consent && !learnerBeatsVoters:
+	case c.Learner && !consent && !isLearnerBest:
 		q.Text = fmt.Sprintf("the member on %s was not a voter, so its data may lack committed entries", chosen)
 		q.Help = "choose a host whose member was a voter"
 		return Verdict{Checks: []Check{q}}

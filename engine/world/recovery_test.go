@@ -212,8 +212,8 @@ func TestRevisionOutranksVote(t *testing.T) {
 				}
 			}
 		}
-		if MaySurvive("learner", []Remains{learner}, false).OK() {
-			t.Error("a learner that was compared with no voter needs no consent")
+		if v := MaySurvive("learner", []Remains{learner}, false); !v.OK() {
+			t.Errorf("the only database is refused: %v", v.Err())
 		}
 	}
 }

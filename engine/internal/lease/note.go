@@ -45,6 +45,8 @@ type Note struct {
 
 	Intent *Intent `json:"intent,omitempty"` // nil if the process that first wrote the note had no plan
 
+	Made *Made `json:"made,omitempty"` // nil unless the run has replaced the cluster's data, and has ended with a quorum
+
 	// End is "ok", "aborted", "rolled back", or "undone" for a run that can be resumed but has left no change. It is
 	// "" if no host knows of an end.
 	End string `json:"end,omitempty"`
@@ -52,6 +54,13 @@ type Note struct {
 	Process int `json:"process,omitempty"`
 
 	TakenOverBy *history.Takeover `json:"taken_over_by,omitempty"`
+}
+
+// Made is the cluster that a restore or a recovery has left.
+type Made struct {
+	ClusterID string   `json:"cluster_id"`
+	MemberIDs []string `json:"member_ids"`
+	Index     uint64   `json:"index"` // the raft index that it had applied
 }
 
 // The values of Note.End, beside the states "ok" and "aborted" of a run.
@@ -165,6 +174,9 @@ func (f noteFile) clean() noteFile {
 	}
 	if f.Intent != nil {
 		f.Intent = f.Intent.clean()
+	}
+	if m := f.Made; m != nil {
+		f.Made = &Made{cleanText(m.ClusterID), cleanList(m.MemberIDs), m.Index}
 	}
 	f.ClusterID = clusterID.FindString(f.ClusterID)
 	vars := map[string][]string{}

@@ -147,9 +147,9 @@ func isClosed(r *history.Record) bool {
 	return r.State == history.RunOK || r.State == history.RunAborted
 }
 
-// End tells the hosts that the run has ended, if they may know of it. end is a value of lease.Note.End.
+// End tells the hosts that the run has ended, if they may know of it. end and made are for the fields of lease.Note.
 // hasEarlierChanges says that an earlier process may have left a note on a host that does not answer now.
-func (k *Keeper) End(ctx context.Context, end string, hasEarlierChanges bool) {
+func (k *Keeper) End(ctx context.Context, end string, made *lease.Made, hasEarlierChanges bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	_, isKnown := Find(k.book.List(), k.run.ID)
@@ -158,7 +158,7 @@ func (k *Keeper) End(ctx context.Context, end string, hasEarlierChanges bool) {
 		return
 	}
 	own := k.describeUnfinished()
-	own.End = end
+	own.End, own.Made = end, made
 	_ = k.book.Write(context.WithoutCancel(ctx), own) // the outcome of the run does not depend on its note
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
 // A recovery keeps the cluster's ID, and removes all old members. Those that come back, and reach each other but no
@@ -49,19 +50,16 @@ func (j *judge) listsHostOf(i, other facts.Instance) bool {
 
 // findRemovedByData is for recovered members that do not answer. Their data records the others as removed.
 func (j *judge) findRemovedByData() *RemovedMembersServe {
-	if !j.HasQuorum() {
+	serving := lists.Filter(j.Cluster.Members, func(m world.Member) bool { return m.Standing == world.Serves })
+	if !j.HasQuorum() || len(serving) == 0 {
 		return nil
 	}
-	serving := lists.Filter(j.Cluster.Members, func(m world.Member) bool { return m.Standing == world.Serves })
 	_, applied := j.Progress()
+	ids := lists.Map(serving, func(m world.Member) string { return m.ID })
+	live := sources.Copy{MemberID: ids[0], Voters: ids, Applied: applied}
 	recovered := j.hostsThat(func(h *facts.Host) bool {
 		d := h.Data
-		if d == nil || d.Cluster != j.Cluster.ID || d.Removed {
-			return false
-		}
-		isRaised := d.Index > max(applied, world.LargeStep) // members that were forced by hand remove each other
-		isKept := func(m world.Member) bool { return !slices.Contains(d.Gone, m.ID) }
-		return isRaised && !slices.ContainsFunc(serving, isKept)
+		return d != nil && d.Cluster == j.Cluster.ID && !d.Removed && live.IsSupersededBy(d.AsCopy(h.Name))
 	})
 	if len(recovered) == 0 {
 		return nil

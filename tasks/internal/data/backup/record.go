@@ -35,6 +35,8 @@ type Record struct {
 	V2Keys int `json:"v2_keys,omitempty"`
 	// MissingRevisions is how many revisions above the compaction the snapshot lacks, because its member has lost pages.
 	MissingRevisions int64 `json:"missing_revisions,omitempty"`
+	// RaisedTo is the revision to which the last restore or recovery has raised the cluster's; zero if none has.
+	RaisedTo int64 `json:"raised_to,omitempty"`
 	// Breaks says where the cluster has lost writes under this ID. Each record repeats them, so retention cannot hide a loss.
 	Breaks []sources.Break `json:"breaks,omitempty"`
 	// Hashes is the state of the daily comparison of the members. Each record repeats it too.

@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"os"
 	"slices"
+	"strconv"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
@@ -82,7 +84,7 @@ func ReadOutline(file string) (o *Outline) {
 		return true
 	})
 	if alarms := buckets["alarm"]; alarms != nil {
-		visit(alarms, func(_, _ []byte) bool { o.HasAlarm = true; return false })
+		visit(alarms, func(alarm, _ []byte) bool { o.addAlarm(alarm); return true })
 	}
 	visit(buckets["members"], func(id, value []byte) bool {
 		var m OutlineMember
@@ -121,4 +123,13 @@ func hashLockedKeys(file string) string {
 		return ""
 	}
 	return h.String()
+}
+
+// addAlarm takes the name of an entry of the bucket "alarm".
+func (o *Outline) addAlarm(entry []byte) {
+	o.HasAlarm = true
+	var alarm etcdserverpb.AlarmMember
+	if proto.Unmarshal(entry, &alarm) == nil && alarm.Alarm == etcdserverpb.AlarmType_CORRUPT {
+		o.Corrupt = append(o.Corrupt, strconv.FormatUint(alarm.MemberID, 16))
+	}
 }

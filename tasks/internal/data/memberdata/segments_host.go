@@ -5,7 +5,6 @@ package memberdata
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"math"
@@ -15,6 +14,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // segment is one file of a WAL.
@@ -31,10 +32,8 @@ func listSegments(dir string) (all []segment, err error) {
 		return nil, err
 	}
 	for _, f := range files {
-		s := segment{path: filepath.Join(dir, f.Name())}
-		_, err := fmt.Sscanf(f.Name(), "%016x-%016x.wal", &s.sequence, &s.first)
-		if err == nil && filepath.Ext(f.Name()) == ".wal" {
-			all = append(all, s)
+		if sequence, first, ok := rawformat.ParseWALName(f.Name()); ok {
+			all = append(all, segment{filepath.Join(dir, f.Name()), sequence, first})
 		}
 	}
 	if len(all) == 0 {

@@ -125,6 +125,7 @@ type Outline struct {
 	Members  []OutlineMember `json:"members"`
 	LastPut  *examine.Write  `json:"last_put,omitempty"` // nil if it has no key
 	HasAlarm bool            `json:"has_alarm,omitempty"`
+	Corrupt  []string        `json:"corrupt,omitempty"` // the IDs of the members with that alarm
 	skips    []world.Skip
 	// Ahead is Observation.Ahead for a database that etcd has locked; nil if the log was not read.
 	Ahead *int64 `json:"ahead,omitempty"`

@@ -7,7 +7,6 @@ package oldcluster
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -26,10 +25,7 @@ const hostTimeout = 5 * time.Minute
 func askHost[A any](ctx context.Context, l engine.Look, host, verb string, newRequest func(rawformat.Dirs) any) (answer A, err error) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
-	if l.At == nil || host == "" {
-		return answer, errors.New("its host is not in the inventory")
-	}
-	r, err := l.At(ctx, host)
+	r, err := inspect.Connect(ctx, l, host)
 	if err != nil {
 		return answer, err
 	}

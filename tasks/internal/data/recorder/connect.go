@@ -49,6 +49,9 @@ func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) err
 	if err != nil {
 		return err
 	}
+	if err := r.checkNotRemoved(ctx, m.session.Cluster, newest); err != nil {
+		return err
+	}
 	oldest, err := m.findOldest(ctx, 1, newest)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -215,6 +216,24 @@ func TestFindBreach(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%+v: got %q, want %q", now, got, want)
+		}
+	}
+}
+
+func TestRemovedMembersAreNotRecorded(t *testing.T) {
+	list := func(context.Context) ([]segment.Name, []segment.Base, error) {
+		return nil, []segment.Base{{Name: "recovered", ClusterID: "c1", Revision: 5002, RaisedTo: 5000}}, nil
+	}
+	r := &recorder{Destinations: []Destination{{List: list}}}
+	members := []world.Member{{ID: "1", Health: world.Unhealthy}, {ID: "2", Health: world.Healthy}, {ID: "3", Health: world.Healthy}}
+	for _, c := range []struct {
+		id        string
+		revision  int64
+		isRemoved bool
+	}{{"c1", 40, true}, {"c1", 5000, false}, {"c2", 40, false}} {
+		err := r.checkNotRemoved(t.Context(), world.Cluster{Known: true, ID: c.id, Members: members}, c.revision)
+		if (err != nil) != c.isRemoved {
+			t.Errorf("%+v: got %v", c, err)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/onhost"
-	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/entries"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 const listVerb = "salvage-list"
@@ -47,7 +47,7 @@ func (f dataFile) isDatabase() bool { return path.Base(f.Path) == "db" }
 func (f dataFile) isReceived() bool { return strings.HasSuffix(f.Path, ".snap.db") }
 
 func (f dataFile) isWAL() bool {
-	_, ok := entries.ParseName(path.Base(f.Path))
+	_, _, ok := rawformat.ParseWALName(f.Path)
 	return ok
 }
 

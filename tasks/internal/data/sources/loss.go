@@ -40,8 +40,7 @@ func (c Count) Revisions() int64 { return max(c.Highest-c.Saved, 0) }
 // Recount returns the count after a last reading of the same hosts. kept is the revision of a snapshot that was
 // saved after the first count; else 0.
 func (c Count) Recount(copies []Copy, kept int64) Count {
-	superseded := ListSuperseded(copies)
-	copies = lists.Filter(copies, func(c Copy) bool { return !slices.Contains(superseded, c.Host) })
+	copies, _ = SplitSuperseded(copies)
 	c.Highest = max(c.Highest, findReach(copies, c.Best).highest)
 	if kept > 0 {
 		c.Saved = findSaved(copies, kept)
@@ -60,7 +59,8 @@ func (r Replacement) CountLoss(k Kept) Loss {
 	copies := r.listReplayed(k)
 	bounds := r.findBounds(k, copies)
 	compared := r.Compare(k)
-	l := Loss{Count: r.count(k, copies), Doubts: slices.Concat(compared.Doubts, superseded)}
+	reach := findReach(copies, r.Answering)
+	l := Loss{Count: r.count(k, copies, reach), Doubts: slices.Concat(compared.Doubts, superseded)}
 	isComparable := l.Highest > 0 && bounds.areComparable()
 	l.IsCounted = isComparable && compared.HasOneHistory
 	if !bounds.isOtherHistory {
@@ -73,7 +73,8 @@ func (r Replacement) CountLoss(k Kept) Loss {
 		l.Doubts = append(l.Doubts, "writes since the cluster's data loss")
 	}
 
-	l.IsNone = k.IsContinued && l.IsCounted && l.Revisions() == 0 && len(l.Doubts)+len(l.Changes) == 0 && hasAllCommits(r.Copies, k.Name)
+	showsNoLoss := l.IsCounted && l.Revisions() == 0 && len(l.Doubts)+len(l.Changes) == 0
+	l.IsNone = k.IsContinued && showsNoLoss && hasAllCommits(r.Copies, k.Name)
 
 	l.Covers = r.listCovered(!r.Serves && l.Highest > 0)
 	l.Question, l.Answer = l.ask(k, r.Serves, bounds.explain())
@@ -88,8 +89,8 @@ func (r Replacement) CountLoss(k Kept) Loss {
 	case compared.IsDiverged:
 		l.Question = "The members' data has diverged: all writes that the snapshot lacks will be lost, whatever their revision."
 	}
-	if missed := findReach(copies, r.Answering).missed; missed > 0 && l.Revisions() > 0 {
-		l.Question += fmt.Sprintf(" The count includes %s that a WAL has and no database shows. Either etcd has refused them, or a database has lost them.", prose.Count(int(missed), "put"))
+	if reach.missed > 0 && l.Revisions() > 0 {
+		l.Question += fmt.Sprintf(" The count includes %s that a WAL has and no database shows. Either etcd has refused them, or a database has lost them.", prose.Count(int(reach.missed), "put"))
 	}
 	if compared.CrossesLoss {
 		l.Question += " So is everything that the cluster has written since its data loss, whatever its revision."
@@ -113,8 +114,7 @@ func (r Replacement) listCovered(hasNumber bool) (cover world.Cover) {
 	return cover
 }
 
-func (r Replacement) count(k Kept, copies []Copy) Count {
-	reach := findReach(copies, r.Answering)
+func (r Replacement) count(k Kept, copies []Copy, reach reach) Count {
 	c := Count{Highest: reach.highest, Saved: findSaved(copies, k.Revision), Best: reach.best}
 	if c.Highest == 0 || r.Serves {
 		return c

@@ -39,12 +39,17 @@ func (r Replacement) leadsTo(c, other Copy) bool {
 	case !c.CanReplay() || isOtherCluster || hasForked || c.End.Index < other.Applied:
 		return false
 	case c.Revision == other.Revision:
-		return c.KeysHash == other.KeysHash
+		return c.KeysHash == other.KeysHash || c.lacksHash() || other.lacksHash()
 	}
 	mayBeOverruled := c.Commit < other.Applied && (!other.HasWAL() || c.End.Term < other.End.Term)
 	lacking := other.Revision - c.Revision
-	return !mayBeOverruled && lacking > 0 && c.Applied < other.Applied && c.Missed == 0 && lacking <= min(c.Pending, int64(other.Applied-c.Applied))
+	isBehind := lacking > 0 && c.Applied < other.Applied
+	hasEnoughWrites := c.Missed == 0 && lacking <= min(c.Pending, int64(other.Applied-c.Applied))
+	return isBehind && hasEnoughWrites && !mayBeOverruled
 }
+
+// lacksHash reports whether the keys were not read, because etcd runs with a large database.
+func (c Copy) lacksHash() bool { return c.IsLocked && c.KeysHash == "" }
 
 // Continue returns what is kept if the cluster continues with the member whose database is the source. Only the replay
 // shows which entries make a revision. So the result has the highest revision that it is certain to reach, and a count
@@ -77,31 +82,39 @@ func hasAllCommits(copies []Copy, survivor string) bool {
 	return len(lists.Without(own.Voters, read...)) < world.Quorum(len(own.Voters)) && !slices.ContainsFunc(copies, isLater)
 }
 
-// ListSuperseded returns the hosts whose members a recovery of one of the other copies has removed. They may not know it,
-// and may have formed a quorum since. Their revisions and indexes then count other writes than those of that copy.
-func ListSuperseded(copies []Copy) (hosts []string) {
-	for _, c := range copies {
-		if slices.ContainsFunc(copies, c.isSupersededBy) {
-			hosts = append(hosts, c.Host)
-		}
-	}
-	return hosts
-}
-
-func (c Copy) isSupersededBy(later Copy) bool {
-	isRaised := later.Applied > max(c.End.Index, c.Applied, world.LargeStep)
+// IsSupersededBy reports whether a recovery of the later copy has removed this copy's member. That may not know it, and
+// may have formed a quorum since. Its revisions and indexes then count other writes than those of the later copy.
+func (c Copy) IsSupersededBy(later Copy) bool {
+	isRaised := max(later.End.Index, later.Applied) > max(c.End.Index, c.Applied, world.LargeStep) // members that were forced by hand remove each other
 	sharesVoter := slices.ContainsFunc(c.Voters, func(id string) bool { return !slices.Contains(later.Gone, id) })
 	return isRaised && slices.Contains(later.Gone, c.MemberID) && !sharesVoter
 }
 
+// SplitSuperseded separates the copies that another one supersedes.
+func SplitSuperseded(copies []Copy) (current, superseded []Copy) {
+	for _, c := range copies {
+		if slices.ContainsFunc(copies, c.IsSupersededBy) {
+			superseded = append(superseded, c)
+		} else {
+			current = append(current, c)
+		}
+	}
+	return current, superseded
+}
+
+// ListSuperseded returns the hosts of those copies.
+func ListSuperseded(copies []Copy) []string {
+	_, superseded := SplitSuperseded(copies)
+	return lists.Map(superseded, func(c Copy) string { return c.Host })
+}
+
 // setSupersededAside moves these copies to Others, unless the kept data is one of them, and returns the doubts.
 func (r *Replacement) setSupersededAside(k Kept) (doubts []string) {
-	hosts := ListSuperseded(r.Copies)
+	current, superseded := SplitSuperseded(r.Copies)
+	hosts := lists.Map(superseded, func(c Copy) string { return c.Host })
 	if len(hosts) == 0 || slices.Contains(hosts, k.Name) {
 		return nil
 	}
-	isAside := func(c Copy) bool { return slices.Contains(hosts, c.Host) }
-	r.Others = slices.Concat(r.Others, lists.Filter(r.Copies, isAside))
-	r.Copies = slices.DeleteFunc(slices.Clone(r.Copies), isAside)
+	r.Copies, r.Others = current, slices.Concat(r.Others, superseded)
 	return []string{"any writes that only " + strings.Join(hosts, ", ") + " had, whose members an earlier recovery has removed"}
 }

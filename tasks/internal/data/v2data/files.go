@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -54,24 +53,6 @@ func (d listing) newestSnapshot() (newest snapshotFile) {
 		}
 	}
 	return newest
-}
-
-// segmentsFrom returns the files of a WAL that have its entries from an index on. Their names are
-// NUMBER-INDEX.wal, with the index of the first entry.
-func segmentsFrom(names []string, index uint64) (files []string) {
-	for _, name := range slices.Sorted(slices.Values(names)) {
-		base, isSegment := strings.CutSuffix(path.Base(name), ".wal")
-		_, first, ok := strings.Cut(base, "-")
-		n, err := strconv.ParseUint(first, 16, 64)
-		switch {
-		case !isSegment || !ok || err != nil:
-			continue
-		case n <= index:
-			files = nil // all before it are older
-		}
-		files = append(files, name)
-	}
-	return files
 }
 
 // requestScript prints what may be v2 requests in the WAL, each from the index of its entry

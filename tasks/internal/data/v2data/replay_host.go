@@ -132,7 +132,7 @@ func readLog(dir string, index uint64, visit func(kind int64, data []byte)) erro
 		return err
 	}
 	var files []fileutil.FileReader
-	for _, name := range segmentsFrom(names, index) {
+	for _, name := range rawformat.SelectWALFrom(names, index) {
 		f, err := os.Open(name)
 		if err != nil {
 			return err

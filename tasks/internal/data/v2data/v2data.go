@@ -68,7 +68,7 @@ const mostBriefSegments = 2
 func readBriefly(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (Content, error) {
 	files := listFiles(ctx, r, dirs)
 	newest := files.newestSnapshot()
-	if len(segmentsFrom(files.segments, newest.index)) > mostBriefSegments {
+	if len(rawformat.SelectWALFrom(files.segments, newest.index)) > mostBriefSegments {
 		return readSnapshot(ctx, r, newest.path)
 	}
 	return readListed(ctx, r, dirs, files)
@@ -83,7 +83,7 @@ func readListed(ctx context.Context, r conn.Reader, dirs rawformat.Dirs, files l
 	var walErr error
 	var searching sync.WaitGroup
 	searching.Go(func() {
-		logged, walErr = findRequests(ctx, r, segmentsFrom(files.segments, newest.index), newest.index)
+		logged, walErr = findRequests(ctx, r, rawformat.SelectWALFrom(files.segments, newest.index), newest.index)
 	})
 	stored, snapshotErr := readSnapshot(ctx, r, newest.path)
 	searching.Wait()
@@ -133,6 +133,6 @@ func readSnapshot(ctx context.Context, r conn.Reader, file string) (Content, err
 func HasRequests(ctx context.Context, r conn.Reader, dirs rawformat.Dirs) (bool, error) {
 	files := listFiles(ctx, r, dirs)
 	newest := files.newestSnapshot()
-	logged, err := findRequests(ctx, r, segmentsFrom(files.segments, newest.index), newest.index)
+	logged, err := findRequests(ctx, r, rawformat.SelectWALFrom(files.segments, newest.index), newest.index)
 	return logged.any, cmp.Or(files.snapshotsErr, files.segmentsErr, err)
 }

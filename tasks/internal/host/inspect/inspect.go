@@ -67,12 +67,17 @@ func ReadRunning(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, e
 	return Read(ctx, r, c)
 }
 
+// Connect returns the connection to the host of a member. host is "" if the inventory lacks it.
+func Connect(ctx context.Context, l engine.Look, host string) (conn.Reader, error) {
+	if l.At == nil || host == "" {
+		return nil, errors.New("its host is not in the inventory")
+	}
+	return l.At(ctx, host)
+}
+
 // ReadStart reads only the unit of a host, and what that would start. host may be "".
 func ReadStart(ctx context.Context, l engine.Look, host string) (r conn.Reader, h etcdunit.Host, err error) {
-	if l.At == nil || host == "" {
-		return nil, h, errors.New("its host is not in the inventory")
-	}
-	if r, err = l.At(ctx, host); err != nil {
+	if r, err = Connect(ctx, l, host); err != nil {
 		return nil, h, err
 	}
 	if h.Unit, err = r.Unit(ctx, l.Cluster.On(host).Unit); err == nil {

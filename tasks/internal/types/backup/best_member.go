@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -15,23 +16,24 @@ type bestMember struct {
 	isStopped, answers bool
 }
 
-// chooseMember takes the most recent WAL that can be applied to its database. Any other database wins only if that WAL
-// cannot lead to its revision.
-func (a bestSourceArgs) chooseMember(all []sources.Copy, members int) (best bestMember) {
+// chooseMember takes the survivor that a recovery would take.
+func (a bestSourceArgs) chooseMember(all []sources.Copy, members int) bestMember {
+	all, _ = sources.SplitSuperseded(all)
 	usable := lists.Filter(all, func(c sources.Copy) bool { return c.IsUsable })
-	if replayable := lists.Filter(usable, sources.Copy.CanReplay); len(replayable) > 0 {
-		best = a.chooseByWAL(replayable, lists.Filter(all, sources.Copy.HasWAL), members)
+	if len(usable) == 0 {
+		return bestMember{}
 	}
-	for _, c := range usable {
-		if !c.CanReplay() && c.Revision > best.revision {
-			best = a.describe(c)
-		}
+	database := slices.MaxFunc(usable, func(a, b sources.Copy) int { return cmp.Compare(a.Revision, b.Revision) })
+	host := sources.Replacement{Copies: usable}.FindSurvivor(database.Host)
+	survivor := *lists.Find(usable, func(c sources.Copy) bool { return c.Host == host })
+	if !survivor.CanReplay() {
+		return a.describe(survivor)
 	}
-	return best
+	return a.chooseAmongEqual(survivor, lists.Filter(usable, sources.Copy.CanReplay), lists.Filter(all, sources.Copy.HasWAL), members)
 }
 
-func (a bestSourceArgs) chooseByWAL(replayable, readable []sources.Copy, members int) bestMember {
-	newest := slices.MaxFunc(replayable, func(a, b sources.Copy) int { return a.End.Compare(b.End) })
+// chooseAmongEqual chooses among the members whose WAL ends like that of newest, by whether they run.
+func (a bestSourceArgs) chooseAmongEqual(newest sources.Copy, replayable, readable []sources.Copy, members int) bestMember {
 	isLater := func(c sources.Copy) bool { return c.End.IsAfter(newest.End) }
 	equal := lists.Filter(replayable, func(c sources.Copy) bool { return c.End.Compare(newest.End) == 0 })
 	// A snapshot lacks what is only in the WAL, so a running member is taken only if nothing is lost by that.

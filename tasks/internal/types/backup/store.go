@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -81,6 +82,8 @@ type storeState struct {
 	// Unusable says why no backup can be stored with the settings of the place; "" if they are right.
 	Unusable string `json:"unusable"`
 	Warning  string `json:"warning"` // see storeResults
+	// Removed says why the snapshot is known to be of members that a recovery has removed; else "".
+	Removed string `json:"removed,omitempty"`
 }
 
 // isStored reports whether the place has this snapshot as a backup of this run. The snapshot may have
@@ -118,7 +121,11 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 		}
 	}
 	if s.Stored, err = findBackup(ctx, l, p); err == nil && s.Record != nil {
-		s.Warning = warnOfSize(ctx, l, p, makeRecord(l, s, backup.Packed{}))
+		all, _ := backup.ListPlace(ctx, l, p, l.Cluster.Name+"/") // old backups that cannot be read must not cost the new one
+		if removed := segment.CheckNotRemoved(backup.ListBases(all, p.Name), s.Record.ClusterID, s.Record.Revision); removed != nil {
+			s.Removed = removed.Error()
+		}
+		s.Warning = warnOfSize(all, makeRecord(l, s, backup.Packed{}))
 	}
 	return s, err
 }
@@ -142,8 +149,7 @@ func footprintOfStore(_ context.Context, l engine.Look, a storeArgs, _ storeStat
 }
 
 // warnOfSize returns the SizeWarning of a backup that is being stored.
-func warnOfSize(ctx context.Context, l engine.Look, p engine.BackupPlace, r backup.Record) string {
-	all, _ := backup.ListPlace(ctx, l, p, l.Cluster.Name+"/") // old backups that cannot be read must not cost the new one
+func warnOfSize(all []backup.Backup, r backup.Record) string {
 	all = slices.DeleteFunc(all, func(b backup.Backup) bool { return b.Name == r.Name || !b.Taken.Before(r.Taken) })
 	all = append(all, backup.Backup{Record: r, State: backup.Complete})
 	slices.SortFunc(all, backup.CompareAge)
@@ -243,6 +249,9 @@ func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Ve
 	}
 	if s.isStored() {
 		return v
+	}
+	if s.Removed != "" {
+		check(world.NotRemovedCheck, false, world.RemovedHelp, "%s", s.Removed)
 	}
 	if s.Size > 0 { // it is zero if the plan could not observe
 		help := "save the snapshot again with etcd_snapshot_save"

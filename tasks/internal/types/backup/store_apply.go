@@ -94,6 +94,9 @@ func makeRecord(l engine.Look, s storeState, p backup.Packed) backup.Record {
 		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files,
 		V2Keys: s.Record.V2Keys, MissingRevisions: s.Record.MissingRevisions,
 	}
+	for _, skip := range s.Record.Skips {
+		r.RaisedTo = max(r.RaisedTo, skip.To)
+	}
 	if len(p.Recipients) > 0 {
 		r.File += ".age"
 	}

@@ -67,6 +67,7 @@ type dataDirResults struct {
 	Locked         bool     `play:"locked" doc:"Whether an etcd is running with this directory. The contents of the database are then unknown."`
 	Problem        string   `play:"problem" doc:"Why the data is incomplete or damaged; empty if it is good, or if there is none."`
 	LogReadable    bool     `play:"log_readable" doc:"Whether the WAL could be read."`
+	Replayable     bool     `play:"replayable" doc:"Whether the data is intact, so that the WAL can be applied to the database."`
 	MemberID       string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
 	ClusterID      string   `play:"cluster_id" doc:"The ID of the cluster, hex; empty if unknown."`
 	Term           uint64   `play:"term" doc:"The raft term of the last entry in the WAL."`
@@ -158,7 +159,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h dataDi
 func reportDataDir(_ dataDirArgs, h dataDirState) dataDirResults {
 	return dataDirResults{
 		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo,
-		Skips: append([]world.Skip{}, h.Skips...), Copy: h.Copy,
+		Skips: append([]world.Skip{}, h.Skips...), Copy: h.Copy, Replayable: h.Copy.CanReplay(),
 		Usable: h.IsUsable(), WhyUnusable: h.WhyUnusable(),
 		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: h.ListMemberIDs(), AuthEnabled: h.Auth, LacksRevisions: h.Missing.Count > 0,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,

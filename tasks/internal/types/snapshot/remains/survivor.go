@@ -34,7 +34,7 @@ type survivorArgs struct {
 	Databases    map[string]hostDatabase `play:"databases" doc:"The database of each host, by its name, from the results of etcd_data_dir." default:"only the WALs are compared"`
 	Copies       []sources.Copy          `play:"copies,nosecret" doc:"The result copy of etcd_data_dir on each host." default:"no WAL will be applied to a database"`
 	Host         *string                 `play:"host" doc:"The name of the host to use." default:"the one with the most data"`
-	EvenIfBehind bool                    `play:"even_if_behind" doc:"Use that host even if another one has more data, or its member was a learner." default:"false"`
+	EvenIfBehind bool                    `play:"even_if_behind" doc:"Use that host even if another one has more data." default:"false"`
 }
 
 type hostData struct {

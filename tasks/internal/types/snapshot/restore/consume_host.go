@@ -42,7 +42,7 @@ const standInName = rawformat.DatabaseFile + ".stand-in"
 // consumeOnHost is restoreOnHost for a snapshot that may become the database. It continues or removes what an earlier
 // attempt has left. It copies a file that is not the run's own, or cannot be renamed.
 func consumeOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (provenance.Marker, error) {
-	dir, log, file := root.Path(q.Staging), root.Path(q.log()), root.Path(q.Marker.Snapshot)
+	dir, file := root.Path(q.Staging), root.Path(q.Marker.Snapshot)
 	unlock, err := lockDirectory(filepath.Dir(dir))
 	if err != nil {
 		return q.Marker, err
@@ -55,24 +55,28 @@ func consumeOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (pro
 	if _, err := os.Lstat(file); isPending && errors.Is(err, fs.ErrNotExist) {
 		return q.complete(ctx, dir, m)
 	}
-	discard := func() error { return errors.Join(os.RemoveAll(dir), os.RemoveAll(log)) }
-	if err := discard(); err != nil {
+	if err := q.discard(root); err != nil {
 		return m, err
 	}
 	if !q.isOwnCopy(file) {
 		return restoreOnHost(ctx, root, q)
 	}
 	if m, err = q.restoreStandIn(ctx, root); err != nil {
-		return m, errors.Join(err, discard())
+		return m, errors.Join(err, q.discard(root))
 	}
 	database := filepath.Join(dir, rawformat.DatabaseFile)
 	if err := os.Rename(file, database); err != nil {
-		if left := discard(); left != nil || !errors.Is(err, syscall.EXDEV) {
+		if left := q.discard(root); left != nil || !errors.Is(err, syscall.EXDEV) {
 			return m, errors.Join(err, left)
 		}
 		return restoreOnHost(ctx, root, q)
 	}
 	return q.complete(ctx, dir, m)
+}
+
+// discard removes what an attempt has staged.
+func (q restoreRequest) discard(root onhost.Root) error {
+	return errors.Join(os.RemoveAll(root.Path(q.Staging)), os.RemoveAll(root.Path(q.log())))
 }
 
 // lockDirectory waits for an exclusive lock of a directory, which ends with this process at the latest.

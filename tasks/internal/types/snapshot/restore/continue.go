@@ -15,6 +15,8 @@ import (
 type continuation struct {
 	ClusterID string   `play:"cluster_id"`
 	MemberIDs []string `play:"member_ids"`
+
+	EvenIfCorrupt bool `play:"even_if_corrupt"`
 }
 
 func (a restoreArgs) checkContinuation() error {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"go.etcd.io/bbolt"
@@ -41,18 +42,16 @@ import (
 
 // continueOnHost is restoreOnHost for a request with Old. It only reads the old data.
 func continueOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m provenance.Marker, err error) {
-	dir, log := root.Path(q.Staging), root.Path(q.log())
-	unlock, err := lockDirectory(filepath.Dir(dir)) // an attempt outlives a killed etcdplay
+	unlock, err := lockDirectory(filepath.Dir(root.Path(q.Staging))) // an attempt outlives a killed etcdplay
 	if err != nil {
 		return q.Marker, err
 	}
 	defer unlock()
-	discard := func() error { return errors.Join(os.RemoveAll(dir), os.RemoveAll(log)) }
-	if err := discard(); err != nil {
+	if err := q.discard(root); err != nil {
 		return q.Marker, err
 	}
 	if m, err = q.writeContinued(ctx, root); err != nil {
-		return m, errors.Join(err, discard())
+		return m, errors.Join(err, q.discard(root))
 	}
 	return m, q.seal(root, m)
 }
@@ -103,6 +102,9 @@ func (q restoreRequest) readOld(ctx context.Context, root onhost.Root) (memberda
 		err = fmt.Errorf("etcd is running on %s. Stop it first", q.Old.Data)
 	case !old.Whole || old.Outline == nil:
 		err = fmt.Errorf("the database in %s cannot be used: %s", q.Old.Data, cmp.Or(old.Problem, "it is missing"))
+	case slices.Contains(old.Outline.Corrupt, old.Member) && !q.EvenIfCorrupt:
+		err = fmt.Errorf("etcd has raised the alarm CORRUPT for the data in %s. Name another survivor, restore a backup, "+
+			"or keep this data with --var even_if_alarm=true", q.Old.Data)
 	case max(old.Index, old.Applied) >= q.Edits.Index:
 		err = fmt.Errorf("raft_index is %d, but the old data has reached index %d", q.Edits.Index, max(old.Index, old.Applied))
 	default:

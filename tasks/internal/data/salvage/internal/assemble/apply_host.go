@@ -19,6 +19,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/data/salvage/internal/pages"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbcheck"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/dbrows"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
+	"github.com/etcdplay/etcdplay/tasks/internal/format/renewal"
 )
 
 // Apply starts a private etcd on an intact database, which it changes in place, and lets it apply the rest of the WAL as
@@ -115,14 +117,12 @@ func copyBucket(tx *bbolt.Tx, name string) pages.Bucket {
 
 func replaceBuckets(tx *bbolt.Tx, all buckets) error {
 	for name, content := range all {
-		b, err := dbcheck.ResetBucket(tx, []byte(name))
-		if err != nil {
-			return err
-		}
+		var rows []renewal.Entry
 		for key, value := range content {
-			if err := b.Put([]byte(key), value); err != nil {
-				return err
-			}
+			rows = append(rows, renewal.Entry{Name: []byte(key), Value: value})
+		}
+		if err := renewal.ReplaceBucket(tx, name, rows); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -133,12 +133,7 @@ func (j *job) listRequestsAfter(applied uint64) (requests [][]byte, err error) {
 	if len(j.WAL) == 0 {
 		return nil, nil
 	}
-	for len(j.WAL) > 1 {
-		if next, _ := entries.ParseName(filepath.Base(j.WAL[1])); next > applied {
-			break
-		}
-		j.WAL = j.WAL[1:]
-	}
+	j.WAL = rawformat.SelectWALFrom(j.WAL, applied)
 	if err := j.readWAL(); err != nil {
 		return nil, err
 	}

@@ -6,12 +6,12 @@ package entries
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/format/rawformat"
 )
 
 // The types of records (walpb.Record).
@@ -48,19 +48,12 @@ type File struct {
 	Content []byte
 }
 
-// ParseName returns the index with which a file begins; false if this is not the name of a WAL file.
-func ParseName(name string) (first uint64, ok bool) {
-	var sequence uint64
-	_, err := fmt.Sscanf(name, "%016x-%016x.wal", &sequence, &first)
-	return first, err == nil && strings.HasSuffix(name, ".wal")
-}
-
 // Read takes the files in the order of their names. The result refers to their content.
 func Read(files []File) *WAL {
 	w := &WAL{}
 	var sum uint32
 	for _, f := range files {
-		first, _ := ParseName(f.Name) // zero says nothing
+		_, first, _ := rawformat.ParseWALName(f.Name) // zero says nothing
 		if first > w.Last()+1 {
 			w.skipTo(first - 1)
 		}
