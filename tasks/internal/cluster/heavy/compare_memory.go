@@ -57,8 +57,8 @@ func (k *comparer) recallEqual() (h *Comparison, isKnown bool) {
 	return h, true
 }
 
-// recallDigests returns the digests with which new members can be compared. There are none after a restart, which may
-// have lost later writes.
+// recallDigests returns the members that were found equal, with their digests, which are nil after a comparison by HashKV.
+// It returns none after a restart, which may have lost later writes.
 func (k *comparer) recallDigests() map[string]*dbrows.Digest {
 	equal, _ := memo.Get[equalMembers](k.keptForCommand(), k.cluster.ID)
 	known := map[string]*dbrows.Digest{}
@@ -67,7 +67,7 @@ func (k *comparer) recallDigests() map[string]*dbrows.Digest {
 		if !wasCompared {
 			continue
 		}
-		if started == 0 || started != k.loads()[m.ID].Started || equal.digests[m.ID] == nil {
+		if started == 0 || started != k.loads()[m.ID].Started {
 			return nil
 		}
 		known[m.ID] = equal.digests[m.ID]

@@ -57,15 +57,17 @@ func (k *comparer) compareSnapshots(ctx context.Context) (*Comparison, error) {
 	return h, err
 }
 
-// compareNewMembers spares the members that an earlier comparison has found equal. If clients have written since, it reads
-// one of them again as a witness, because their digests say nothing about the later rows of a new member.
+// compareNewMembers spares the members that an earlier comparison has found equal. It reads one of them again as a
+// witness if they have no digests, or if clients have written since: a digest says nothing about later rows.
 func (k *comparer) compareNewMembers(ctx context.Context, known map[string]*dbrows.Digest) (*Comparison, error) {
-	witness := lists.Find(k.readable, func(m world.Member) bool { return known[m.ID] != nil })
-	if witness == nil || known[witness.ID].Revision >= k.newComparison().Revision {
+	wasCompared := func(m world.Member) bool { _, isKnown := known[m.ID]; return isKnown }
+	witness := lists.Find(k.readable, wasCompared)
+	hasAllRows := func(d *dbrows.Digest) bool { return d != nil && d.Revision >= k.newComparison().Revision }
+	if witness == nil || hasAllRows(known[witness.ID]) {
 		return k.compareSnapshotsOnce(ctx, known)
 	}
 	few := *k
-	few.readable = lists.Filter(k.readable, func(m world.Member) bool { return known[m.ID] == nil || m.ID == witness.ID })
+	few.readable = lists.Filter(k.readable, func(m world.Member) bool { return !wasCompared(m) || m.ID == witness.ID })
 	h, err := few.compareSnapshotsOnce(ctx, nil)
 	if !h.AreAnswersEqual() { // only all members can tell which one is wrong
 		return k.compareSnapshotsOnce(ctx, nil)

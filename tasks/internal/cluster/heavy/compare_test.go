@@ -366,6 +366,20 @@ func TestNewMemberIsComparedAtThePresentRevision(t *testing.T) {
 	}
 }
 
+func TestOneWitnessFollowsEqualHashes(t *testing.T) {
+	withCluster(t, "the leader is spared", func(t *testing.T, c *fakeCluster) {
+		c.surveyed.Members[2].Learner = true
+		if h, err := c.Compare(t.Context(), c.surveyed); err != nil || h.Method != OfHashKV {
+			t.Fatalf("got %+v and %v", h, err)
+		}
+		c.evict()
+		c.surveyed.Members[2].Learner, c.members[0].snapshotErr = false, errors.New("the leader was read")
+		if h, err := c.Compare(t.Context(), c.surveyed); err != nil || !h.AllEqual() {
+			t.Errorf("got %+v and %v", h, err)
+		}
+	})
+}
+
 func TestPlansRecallAnyComparison(t *testing.T) {
 	withCluster(t, "", func(t *testing.T, c *fakeCluster) {
 		c.members[1].rows = nil
