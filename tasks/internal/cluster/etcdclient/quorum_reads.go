@@ -1,6 +1,7 @@
 package etcdclient
 
 import (
+	"context"
 	"sync"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -11,15 +12,24 @@ import (
 // nothing.
 type quorumReads struct {
 	byClient sync.Map // *pooledClient to the *sharedCall of its read
+	outage
 }
 
 // Read returns a linearizable read that c's connection has served since the survey began.
 func (q *quorumReads) Read(c *Client) (*clientv3.GetResponse, error) {
-	get := func() (*clientv3.GetResponse, error) { return c.Get(c.RequestCtx, "health", clientv3.WithKeysOnly()) }
-	if q == nil {
-		return get()
+	get := func(ctx context.Context) (*clientv3.GetResponse, error) {
+		return c.Get(ctx, "health", clientv3.WithKeysOnly())
 	}
-	return share(&q.byClient, c.pooled, get)
+	if q == nil {
+		return get(c.RequestCtx)
+	}
+	return share(&q.byClient, c.pooled, func() (answer *clientv3.GetResponse, err error) {
+		err = q.limit(c.RequestCtx, c.Endpoint, func(ctx context.Context) (err error) {
+			answer, err = get(ctx)
+			return err
+		})
+		return answer, err
+	})
 }
 
 // share returns the answer of the first call with this key, which calls keeps. A failure is not shared: it may be

@@ -204,7 +204,10 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 			if states[at] == nil {
 				f := &memberAnswer{} // read only after the wait
 				states[at] = f
-				wg.Go(func() { *f = *a.askMember(ctx, m, a.listRoutes(m, members, s.endpoint), id) })
+				wg.Go(func() {
+					*f = *a.askMember(ctx, m, a.listRoutes(m, members, s.endpoint), id)
+					a.Reads.noteAnswer(m, f, members, a.Endpoints)
+				})
 			}
 		}
 	}
@@ -344,6 +347,9 @@ func (a *Cluster) askEndpoint(ctx context.Context, endpoint string, m memberlist
 	if isTimeout(err) {
 		err = route.ExplainTimeout(a.Look, endpoint, err)
 	}
+	if err == nil && status.Leader == 0 && a.Reads != nil {
+		a.Reads.noteLeaderless(endpoint)
+	}
 	wg.Wait()
 	switch {
 	case err != nil:
@@ -361,7 +367,7 @@ func (a *Cluster) askEndpoint(ctx context.Context, endpoint string, m memberlist
 	case f.why != "" || readErr == nil:
 	case errors.Is(readErr, rpctypes.ErrPermissionDenied):
 		// The member served the read; this user only lacks the permission for the key.
-	case errors.Is(readErr, context.DeadlineExceeded), ctx.Err() != nil:
+	case errors.Is(readErr, context.DeadlineExceeded), errors.Is(readErr, rpctypes.ErrNoLeader), ctx.Err() != nil:
 		f.why = "serves no linearizable read: no quorum, or too slow"
 	default:
 		f.why = "serves no linearizable read: " + rpctypes.ErrorDesc(readErr)
