@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/runnote"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Note is what the hosts know of a run, which may be that of another machine.
@@ -25,6 +26,9 @@ func ReadNotes(ctx context.Context, p *engine.Program, env Env) []Note {
 	return notes
 }
 
+// ListWitnesses returns what the notes have recorded of serving clusters.
+func ListWitnesses(notes []Note) []world.Witness { return lease.ListWitnesses(notes) }
+
 // openNotes begins to read the notes. plan is nil for a run that has none.
 func (r *runner) openNotes(ctx context.Context, plan *Plan) {
 	describe := func() Note {
@@ -32,19 +36,19 @@ func (r *runner) openNotes(ctx context.Context, plan *Plan) {
 	}
 	r.notes = runnote.Open(ctx, runnote.Run{
 		ID: r.env.Identity.ID, User: r.by, Began: r.began, StateDir: r.env.StateDir, Cluster: r.program.Cluster, Lease: r.env.Lease,
-		Now: r.now, Describe: describe, Say: r.say, Warn: r.warn,
+		Now: r.now, Describe: describe, Witness: r.findWitness, Say: r.say, Warn: r.warn,
 	})
 }
 
-// endNote tells the hosts that the run has ended. end is a value of Note.End.
-func (r *runner) endNote(ctx context.Context, end string) {
-	made := readState(r, func(s *history.State) *lease.Made {
-		if !s.Replaced {
+// findWitness is runnote.Run.Witness.
+func (r *runner) findWitness(isEnd bool) *world.Witness {
+	return readState(r, func(s *history.State) *world.Witness {
+		isTrusted := s.Replaced || (isEnd && !r.world.Cluster.MayBeRemoved())
+		if !isTrusted {
 			return nil
 		}
-		return runnote.DescribeMade(&r.world.Cluster)
+		return r.world.Cluster.AsWitness()
 	})
-	r.notes.End(ctx, end, made, readState(r, (*history.State).WasAnySent))
 }
 
 // refuseRemovedMembers keeps a run from beginning its changes on members that a recovery has removed.
@@ -52,8 +56,12 @@ func (c *change) refuseRemovedMembers(context.Context) (stageEnd, error) {
 	if !c.changesCluster() || readState(c.runner, (*history.State).WasAnySent) {
 		return nextStage, nil
 	}
-	notes := c.notes.List()
-	return nextStage, readState(c.runner, func(*history.State) error { return runnote.CheckNotRemoved(notes, &c.world.Cluster) })
+	return nextStage, c.notes.CheckNotRemoved(readState(c.runner, func(*history.State) world.Cluster { return c.world.Clone().Cluster }))
+}
+
+// endNote tells the hosts that the run has ended. end is a value of Note.End.
+func (r *runner) endNote(ctx context.Context, end string) {
+	r.notes.End(ctx, end, readState(r, (*history.State).WasAnySent))
 }
 
 // endNoteAfterFailure ends the note of a run that has stopped without leaving anything for others to finish.

@@ -16,13 +16,6 @@ import (
 // being started.
 const MaskDropin = "zz-etcdplay-masked.conf"
 
-// NotRemovedCheck is the ID of the check that refuses work on members that a recovery has removed, and RemovedHelp is its Help.
-const (
-	NotRemovedCheck = "not-removed"
-	RemovedHelp     = "stop etcd on their hosts with systemctl, and start the recovered members. " +
-		"If those are lost too, stop etcd all the same, and run recover-quorum-v3 with the recovered hosts in lost"
-)
-
 // HostEvidence is what is known of one host of the cluster at the moment in which the
 // cluster's data is replaced: whether a member of the old cluster runs there, or
 // could be started.

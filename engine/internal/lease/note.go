@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // A run leaves a note on the hosts, so that other machines know of it. Each note is a file, which has the name of its
@@ -45,7 +46,8 @@ type Note struct {
 
 	Intent *Intent `json:"intent,omitempty"` // nil if the process that first wrote the note had no plan
 
-	Made *Made `json:"made,omitempty"` // nil unless the run has replaced the cluster's data, and has ended with a quorum
+	// Witness is the cluster as the run has left it; nil if a voter was missing then, unless the run has made that cluster.
+	Witness *world.Witness `json:"witness,omitempty"`
 
 	// End is "ok", "aborted", "rolled back", or "undone" for a run that can be resumed but has left no change. It is
 	// "" if no host knows of an end.
@@ -56,13 +58,6 @@ type Note struct {
 	TakenOverBy *history.Takeover `json:"taken_over_by,omitempty"`
 }
 
-// Made is the cluster that a restore or a recovery has left.
-type Made struct {
-	ClusterID string   `json:"cluster_id"`
-	MemberIDs []string `json:"member_ids"`
-	Index     uint64   `json:"index"` // the raft index that it had applied
-}
-
 // The values of Note.End, beside the states "ok" and "aborted" of a run.
 const (
 	RolledBack = "rolled back"
@@ -71,6 +66,16 @@ const (
 
 // IsUnfinished reports whether the run has neither ended nor been taken over. Its process may still be working.
 func (n Note) IsUnfinished() bool { return n.End == "" && n.TakenOverBy == nil }
+
+// ListWitnesses returns those that the notes have.
+func ListWitnesses(notes []Note) (all []world.Witness) {
+	for _, n := range notes {
+		if n.Witness != nil {
+			all = append(all, *n.Witness)
+		}
+	}
+	return all
+}
 
 // IsClosed reports whether the run has ended in such a way that it cannot be resumed.
 func IsClosed(n Note) bool { return n.End != "" && n.End != Undone }
@@ -175,8 +180,8 @@ func (f noteFile) clean() noteFile {
 	if f.Intent != nil {
 		f.Intent = f.Intent.clean()
 	}
-	if m := f.Made; m != nil {
-		f.Made = &Made{cleanText(m.ClusterID), cleanList(m.MemberIDs), m.Index}
+	if w := f.Witness; w != nil {
+		f.Witness = &world.Witness{ClusterID: cleanText(w.ClusterID), MemberIDs: cleanList(w.MemberIDs), Index: w.Index, Time: w.Time, Name: "run " + f.RunID}
 	}
 	f.ClusterID = clusterID.FindString(f.ClusterID)
 	vars := map[string][]string{}
@@ -211,7 +216,7 @@ func (f noteFile) outdates(old noteFile) bool {
 	case f.Process != old.Process:
 		return f.Process > old.Process
 	}
-	return f.End != "" && old.End == ""
+	return (f.End != "" && old.End == "") || (f.End == old.End && f.Witness != nil && old.Witness == nil)
 }
 
 // listNotes returns one note for each run, newest first.

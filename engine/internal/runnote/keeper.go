@@ -5,6 +5,7 @@
 package runnote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Run is what a Keeper needs of its run.
@@ -32,8 +34,10 @@ type Run struct {
 
 	Now      func() time.Time
 	Describe func() lease.Note // see the function Describe
-	Say      func(sentence string)
-	Warn     func(engine.Diagnostic)
+	// Witness returns Note.Witness, without its time. Before the end, it returns only a cluster that the run has made.
+	Witness func(isEnd bool) *world.Witness
+	Say     func(sentence string)
+	Warn    func(engine.Diagnostic)
 }
 
 // Keeper is one process's part in the notes. The rounds of a parallel task may share it.
@@ -96,11 +100,13 @@ func (k *Keeper) Leave(ctx context.Context, takesOver []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	takesOver = lists.Without(takesOver, k.taken...)
-	hasNews := k.own == nil || len(takesOver) > 0
+	made := k.findWitness(false)
+	hasNews := k.own == nil || len(takesOver) > 0 || (made != nil && k.own.Witness == nil)
 	if !k.mayWrite() || !hasNews {
 		return
 	}
 	own := k.describeUnfinished()
+	own.Witness = cmp.Or(made, own.Witness)
 	k.own, k.taken = &own, append(k.taken, takesOver...)
 	by := &history.Takeover{RunID: own.RunID, User: own.User, Machine: own.Machine, Playbook: own.Playbook, At: k.run.Now().UTC()}
 	takeovers := lists.Map(takesOver, func(id string) lease.Note { return lease.Note{RunID: id, TakenOverBy: by} })
@@ -147,9 +153,9 @@ func isClosed(r *history.Record) bool {
 	return r.State == history.RunOK || r.State == history.RunAborted
 }
 
-// End tells the hosts that the run has ended, if they may know of it. end and made are for the fields of lease.Note.
+// End tells the hosts that the run has ended, if they may know of it. end is a value of lease.Note.End.
 // hasEarlierChanges says that an earlier process may have left a note on a host that does not answer now.
-func (k *Keeper) End(ctx context.Context, end string, made *lease.Made, hasEarlierChanges bool) {
+func (k *Keeper) End(ctx context.Context, end string, hasEarlierChanges bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	_, isKnown := Find(k.book.List(), k.run.ID)
@@ -158,8 +164,31 @@ func (k *Keeper) End(ctx context.Context, end string, made *lease.Made, hasEarli
 		return
 	}
 	own := k.describeUnfinished()
-	own.End, own.Made = end, made
+	own.End, own.Witness = end, cmp.Or(k.findWitness(true), own.Witness)
 	_ = k.book.Write(context.WithoutCancel(ctx), own) // the outcome of the run does not depend on its note
+}
+
+func (k *Keeper) findWitness(isEnd bool) *world.Witness {
+	w := k.run.Witness(isEnd)
+	if w != nil {
+		w.Time = k.run.Now().UTC()
+	}
+	return w
+}
+
+// CheckNotRemoved refuses the first change of a run if a recovery has removed the members that serve. A restore may
+// replace them, since it asks before it gives up any data.
+func (k *Keeper) CheckNotRemoved(live world.Cluster) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	err := live.CheckNotRemoved(lease.ListWitnesses(k.book.List()))
+	if err == nil || k.own != nil {
+		return nil
+	}
+	if in := k.run.Describe().Intent; in != nil && in.Restores {
+		return nil
+	}
+	return err
 }
 
 // describeUnfinished returns the note of this process. What an earlier process has noted about the job stays.

@@ -17,10 +17,7 @@ import (
 // judgeRemovedQuorum reports whether such members serve, and adds that finding. It offers no run, because clients may have
 // written to them.
 func (j *judge) judgeRemovedQuorum() bool {
-	p := j.findRemovedByLists()
-	if p == nil {
-		p = j.findRemovedByData()
-	}
+	p := cmp.Or(j.findRemovedByLists(), j.findRemovedByData(), j.findRemovedByWitness())
 	if p != nil {
 		j.add(Critical, "several-clusters", wholeCluster, *p).require(NeedData)
 	}
@@ -50,7 +47,7 @@ func (j *judge) listsHostOf(i, other facts.Instance) bool {
 
 // findRemovedByData is for recovered members that do not answer. Their data records the others as removed.
 func (j *judge) findRemovedByData() *RemovedMembersServe {
-	serving := lists.Filter(j.Cluster.Members, func(m world.Member) bool { return m.Standing == world.Serves })
+	serving := j.listServingMembers()
 	if !j.HasQuorum() || len(serving) == 0 {
 		return nil
 	}
@@ -64,5 +61,21 @@ func (j *judge) findRemovedByData() *RemovedMembersServe {
 	if len(recovered) == 0 {
 		return nil
 	}
-	return &RemovedMembersServe{Removed: lists.Map(serving, func(m world.Member) string { return cmp.Or(m.Host, m.Label()) }), Recovered: recovered}
+	return &RemovedMembersServe{Removed: lists.Map(serving, nameByHost), Recovered: recovered}
 }
+
+// findRemovedByWitness is for recovered hosts that cannot be read, or have lost their data.
+func (j *judge) findRemovedByWitness() *RemovedMembersServe {
+	stored := lists.Map(j.Sources.Sources, func(s sources.Source) world.Witness { return s.Witness })
+	proof := j.Cluster.FindRemoval(slices.Concat(j.Witnesses, stored))
+	if proof == nil {
+		return nil
+	}
+	return &RemovedMembersServe{Removed: lists.Map(j.listServingMembers(), nameByHost), Witness: proof.Name}
+}
+
+func (j *judge) listServingMembers() []world.Member {
+	return lists.Filter(j.Cluster.Members, func(m world.Member) bool { return m.Standing == world.Serves })
+}
+
+func nameByHost(m world.Member) string { return cmp.Or(m.Host, m.Label()) }

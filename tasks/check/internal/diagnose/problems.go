@@ -41,7 +41,10 @@ type (
 	// SeparateClusters answer with the same IDs.
 	SeparateClusters struct{ Choices []Choice }
 	// RemovedMembersServe has the hosts whose members a recovery has removed, and that have formed a quorum all the same.
-	RemovedMembersServe struct{ Removed, Recovered []string }
+	RemovedMembersServe struct {
+		Removed, Recovered []string // hosts
+		Witness            string   // the run or backup that shows the recovery, if no recovered host does
+	}
 	// SeparateData is hosts that each have the data of a cluster of one. Not all of them answer.
 	SeparateData struct{ Hosts, Silent []string }
 	// SpareIsCluster has the IDs of a member, and is a cluster by itself.

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
@@ -39,8 +40,9 @@ type Facts struct {
 	Sources        sources.List `json:",omitzero"` // what the destinations have together, compared with the cluster
 	LostSpares     []string     // that do not answer; read only if a spare may be advised
 	Runs           []Run
-	LeftRuns       []LeftRun `json:",omitempty"` // the newest first
-	EndedElsewhere []string  `json:",omitempty"` // the IDs of the Runs that only a note shows to have ended
+	Witnesses      []world.Witness `json:",omitempty"` // of the notes on the hosts
+	LeftRuns       []LeftRun       `json:",omitempty"` // the newest first
+	EndedElsewhere []string        `json:",omitempty"` // the IDs of the Runs that only a note shows to have ended
 	LeftHooks      []runs.LeftHooks
 	Timers         []Timer
 	Rejoining      []string // hosts whose members were removed only so that they can join again

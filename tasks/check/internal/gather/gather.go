@@ -80,6 +80,7 @@ type Reading struct {
 	options            Options
 	hosts              []*hostReader
 	notes              []runs.Note
+	witnesses          []world.Witness             // of all notes
 	clientCertificates map[string]clientcert.Found // by host; nil unless the inventory takes them from the hosts
 }
 
@@ -184,6 +185,7 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	f.Runs = readRuns(l, f.Hosts, working, o.Recent)
 	g.refreshNotes(ctx, working)
 	addNotes(f, g.notes)
+	f.Witnesses = g.witnesses
 	if l.StateDir != "" {
 		g.noteDamagedJournals()
 	}

@@ -22,7 +22,9 @@ const forceDropIn = "/98-force-new-cluster.conf"
 
 // readNotes keeps the notes that say more than the run journals of this machine.
 func (g *Reading) readNotes(ctx context.Context) {
-	g.notes = lists.Filter(g.options.ReadNotes(ctx), func(n runs.Note) bool {
+	all := g.options.ReadNotes(ctx)
+	g.witnesses = runs.ListWitnesses(all)
+	g.notes = lists.Filter(all, func(n runs.Note) bool {
 		if n.TakenOverBy != nil || g.look.StateDir == "" {
 			return true
 		}

@@ -61,8 +61,12 @@ func (w Writer) describeSeparate(p diagnose.SeparateClusters) *Text {
 
 func (w Writer) describeRemovedQuorum(p diagnose.RemovedMembersServe) *Text {
 	removed := prose.List(p.Removed)
-	cause := fmt.Sprintf("The cluster was recovered on %s, which has removed the members on %s. These have come back, do not reach the recovered cluster, "+
-		"and have formed a quorum under the same ID. Their clients get old data.", prose.List(p.Recovered), removed)
+	where := " on " + prose.List(p.Recovered)
+	if p.Witness != "" {
+		where = " before the end of " + p.Witness
+	}
+	cause := fmt.Sprintf("The cluster was recovered%s, which has removed the members on %s. These have come back, do not reach the recovered cluster, "+
+		"and have formed a quorum under the same ID. Their clients get old data.", where, removed)
 	cure := "Stop etcd on " + removed + ", and then check again. What clients have written there stays in the data of these hosts, and is not merged."
 	return say(cause, cure, lists.FlatMap(p.Removed, w.stopByHand)...)
 }

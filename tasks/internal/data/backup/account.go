@@ -84,7 +84,7 @@ func (a *Account) addBackups(backups []Backup, now time.Time) {
 			ClusterID: b.ClusterID, MemberID: b.MemberID, Begin: b.Taken, End: b.Taken, Revision: b.Revision,
 			Playbook: restorePlaybook, Vars: []string{"snapshot=" + b.Name},
 			Version: b.Version, HasAlarm: b.HasAlarm, LacksV2Keys: b.V2Keys, LacksRevisions: b.MissingRevisions > 0,
-			IsOfOddMember: b.IsOfOddMember(),
+			IsOfOddMember: b.IsOfOddMember(), Witness: b.AsWitness(), Skips: b.Skips,
 		}
 		if !hasNewer[b.ClusterID] {
 			s.Latest = "snapshot=" + Latest

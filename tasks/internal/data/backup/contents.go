@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -28,6 +29,12 @@ type Contents struct {
 // OfCluster returns the backups that may be of the cluster with this ID; all if id is "".
 func OfCluster(all []Backup, id string) []Backup {
 	return slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return !Wanted{clusterID: id}.isOwn(b) })
+}
+
+// ReadWitnesses returns those of the backups in a destination. One that cannot be read must not stop backups, and has none.
+func ReadWitnesses(ctx context.Context, l engine.Look, p engine.BackupPlace) []world.Witness {
+	all, _ := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
+	return lists.Map(all, Backup.AsWitness)
 }
 
 // ReadPlaces reads all places of the task's cluster at once.

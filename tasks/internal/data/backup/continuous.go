@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/recorder"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/store"
@@ -100,6 +101,14 @@ func (r Recording) OpenDestination(l engine.Look, p engine.BackupPlace) (d recor
 		}
 		names, err := listSegments(ctx, l, p)
 		return names, ListBases(all, p.Name), err
+	}
+	d.ReadWitnesses = func(ctx context.Context) []world.Witness {
+		l, release, err := r.Look(ctx)
+		if err != nil {
+			return nil
+		}
+		defer release()
+		return ReadWitnesses(ctx, l, p)
 	}
 	files := NewFileChecker(p, 1) // one at a time, since each holds a part in memory
 	d.Verify = func(ctx context.Context, c segment.Chain, b segment.Base, maxAge time.Duration) (string, error) {

@@ -7,6 +7,7 @@ package backup
 import (
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
 )
 
@@ -35,8 +36,11 @@ type Record struct {
 	V2Keys int `json:"v2_keys,omitempty"`
 	// MissingRevisions is how many revisions above the compaction the snapshot lacks, because its member has lost pages.
 	MissingRevisions int64 `json:"missing_revisions,omitempty"`
-	// RaisedTo is the revision to which the last restore or recovery has raised the cluster's; zero if none has.
-	RaisedTo int64 `json:"raised_to,omitempty"`
+	// MemberIDs and Index are the members and the last raft index in the snapshot, and Skips the revisions that restores and
+	// recoveries have passed over. A record may omit them.
+	MemberIDs []string     `json:"member_ids,omitempty"`
+	Index     uint64       `json:"index,omitempty"`
+	Skips     []world.Skip `json:"skips,omitempty"`
 	// Breaks says where the cluster has lost writes under this ID. Each record repeats them, so retention cannot hide a loss.
 	Breaks []sources.Break `json:"breaks,omitempty"`
 	// Hashes is the state of the daily comparison of the members. Each record repeats it too.
@@ -57,6 +61,11 @@ type Record struct {
 	// Checksum covers the fields that describe the snapshot, which could otherwise be checked only with the private key.
 	// It is "" if the record has none.
 	Checksum string `json:"checksum,omitempty"`
+}
+
+// AsWitness returns what the backup shows of its cluster's members.
+func (r Record) AsWitness() world.Witness {
+	return world.Witness{ClusterID: r.ClusterID, MemberIDs: r.MemberIDs, Index: r.Index, Time: r.Taken, Name: "backup " + r.Name}
 }
 
 // Sum is the size and the SHA-256 of a file.

@@ -69,7 +69,7 @@ func ListBases(all []Backup, place string) (bases []segment.Base) {
 }
 
 func (b Backup) AsBase() segment.Base {
-	base := segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken, Version: b.Version, RaisedTo: b.RaisedTo}
+	base := segment.Base{Name: b.Name, ClusterID: b.ClusterID, Revision: b.Revision, Taken: b.Taken, Version: b.Version}
 	base.IsOfOddMember = b.IsOfOddMember()
 	for _, known := range b.Breaks {
 		end := known.Time

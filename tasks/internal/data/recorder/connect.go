@@ -44,12 +44,12 @@ func (r *recorder) connectAndFollow(ctx context.Context, onRecording func()) err
 	if err != nil {
 		return err
 	}
+	if err := r.checkNotRemoved(ctx, m.session.Cluster); err != nil {
+		return err
+	}
 	asked := time.Now()
 	newest, err := m.readRevision(ctx)
 	if err != nil {
-		return err
-	}
-	if err := r.checkNotRemoved(ctx, m.session.Cluster, newest); err != nil {
 		return err
 	}
 	oldest, err := m.findOldest(ctx, 1, newest)

@@ -65,7 +65,7 @@ func (r *recorder) follow(ctx context.Context, l engine.Look, m member, now prob
 	f.startWatch(watching)
 	f.tasks.Go(func() { f.probeRegularly(watching) })
 	f.tasks.Go(func() { f.watchUsers(watching, l) })
-	f.tasks.Go(func() { f.watchForRecovery(watching) })
+	f.tasks.Go(func() { f.watchForRecovery(watching, l) })
 	f.tasks.Go(func() { f.readLeases(watching) })
 	err := f.run(watching)
 	stop()

@@ -23,6 +23,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 )
 
@@ -50,6 +51,8 @@ type Destination struct {
 	Store      func(ctx context.Context, n segment.Name, content []byte) error
 	Remove     func(ctx context.Context, n segment.Name) error
 	List       func(ctx context.Context) ([]segment.Name, []segment.Base, error)
+	// ReadWitnesses returns those of its backups, as far as they can be read. It may be nil.
+	ReadWitnesses func(ctx context.Context) []world.Witness
 	// Verify reads a backup and the chain's segments with later revisions, and describes the damage; "" if it finds none.
 	// The error is for files that could not be read. It may pass over unchanged files that it has read within maxAge.
 	// If Verify is nil, only the names of files are checked.

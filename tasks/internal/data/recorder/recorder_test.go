@@ -221,19 +221,12 @@ func TestFindBreach(t *testing.T) {
 }
 
 func TestRemovedMembersAreNotRecorded(t *testing.T) {
-	list := func(context.Context) ([]segment.Name, []segment.Base, error) {
-		return nil, []segment.Base{{Name: "recovered", ClusterID: "c1", Revision: 5002, RaisedTo: 5000}}, nil
+	recovered := func(context.Context) []world.Witness {
+		return []world.Witness{{ClusterID: "c", MemberIDs: []string{"4"}, Index: 1e13}}
 	}
-	r := &recorder{Destinations: []Destination{{List: list}}}
-	members := []world.Member{{ID: "1", Health: world.Unhealthy}, {ID: "2", Health: world.Healthy}, {ID: "3", Health: world.Healthy}}
-	for _, c := range []struct {
-		id        string
-		revision  int64
-		isRemoved bool
-	}{{"c1", 40, true}, {"c1", 5000, false}, {"c2", 40, false}} {
-		err := r.checkNotRemoved(t.Context(), world.Cluster{Known: true, ID: c.id, Members: members}, c.revision)
-		if (err != nil) != c.isRemoved {
-			t.Errorf("%+v: got %v", c, err)
-		}
+	r := &recorder{Destinations: []Destination{{}, {ReadWitnesses: recovered}}}
+	members := []world.Member{{ID: "1", Health: world.Unhealthy}, {ID: "2", Health: world.Healthy, Applied: 9}, {ID: "3", Health: world.Healthy}}
+	if r.checkNotRemoved(t.Context(), world.Cluster{Known: true, ID: "c", Members: members}) == nil {
+		t.Error("the removed members are recorded")
 	}
 }

@@ -1,14 +1,14 @@
 package recorder
 
 import (
-	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
+	"github.com/etcdplay/etcdplay/tasks/internal/cluster/examine"
 )
 
 // Members that a recovery has removed may form a quorum under the cluster's ID. They continue the chain of a recorder that
@@ -17,27 +17,29 @@ import (
 // listingTimeout is short, because the recording has to begin also while a destination is down.
 const listingTimeout = 5 * time.Second
 
-// checkNotRemoved asks the destinations only if a voter is missing. Removed members always miss the survivor.
-func (r *recorder) checkNotRemoved(ctx context.Context, c world.Cluster, revision int64) error {
-	if b := c.Budget(); b.Healthy == b.Voters {
+// checkNotRemoved asks the destinations only if a voter is missing.
+func (r *recorder) checkNotRemoved(ctx context.Context, c world.Cluster) error {
+	if !c.MayBeRemoved() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	return cmp.Or(lists.MapParallel(r.Destinations, func(d Destination) error {
-		_, bases, _ := d.List(ctx) // its uploader reports an error
-		return segment.CheckNotRemoved(bases, c.ID, revision)
-	})...)
+	return c.CheckNotRemoved(slices.Concat(lists.MapParallel(r.Destinations, func(d Destination) []world.Witness {
+		if d.ReadWitnesses == nil {
+			return nil
+		}
+		return d.ReadWitnesses(ctx)
+	})...))
 }
 
 // watchForRecovery repeats that check, since the first backup of the recovered cluster may come later.
-func (f *following) watchForRecovery(ctx context.Context) {
-	for engine.Sleep(ctx, f.Pace.Audit) {
-		revision, err := f.member.readRevision(ctx)
+func (f *following) watchForRecovery(ctx context.Context, l engine.Look) {
+	for f.member.session.Cluster.MayBeRemoved() && engine.Sleep(ctx, f.Pace.Audit) {
+		session, err := examine.OpenSession(ctx, l)
 		if err != nil {
 			continue // the probes report it
 		}
-		if err := f.checkNotRemoved(ctx, f.member.session.Cluster, revision); err != nil {
+		if err := f.checkNotRemoved(ctx, session.Cluster); err != nil {
 			f.fail(ctx, err)
 			return
 		}

@@ -49,8 +49,9 @@ func (c Count) Recount(copies []Copy, kept int64) Count {
 }
 
 // findSaved adds the revisions that earlier restores have passed over, since they are no writes.
-func findSaved(copies []Copy, kept int64) int64 {
-	return kept + world.CountSkipped(lists.FlatMap(copies, func(c Copy) []world.Skip { return c.Skips }), kept)
+func findSaved(copies []Copy, kept int64, further ...world.Skip) int64 {
+	skips := lists.FlatMap(copies, func(c Copy) []world.Skip { return c.Skips })
+	return kept + world.CountSkipped(append(skips, further...), kept)
 }
 
 // CountLoss returns what the cluster loses with the kept data. It is pure, and is the one count of check and the playbooks.
@@ -119,11 +120,13 @@ func (r Replacement) count(k Kept, copies []Copy, reach reach) Count {
 	if c.Highest == 0 || r.Serves {
 		return c
 	}
+	var skips []world.Skip
 	for _, s := range r.listStored() { // the cluster has had these writes too
 		if r.Stored.HistoryOf(s) == r.Stored.PresentHistory(r.ClusterID) {
-			c.Highest = max(c.Highest, s.Revision)
+			c.Highest, skips = max(c.Highest, s.Revision), append(skips, s.Skips...)
 		}
 	}
+	c.Saved = findSaved(copies, k.Revision, skips...)
 	return c
 }
 

@@ -56,6 +56,10 @@ type Source struct {
 	LacksV2Keys    int  // that the cluster had then; also zero if they were not counted
 	LacksRevisions bool // a damaged database has lost them, and probably older keys too
 	IsOfOddMember  bool `json:",omitempty"` // its member's data has differed from that of other members
+
+	// What the record of a backup has; else zero.
+	Witness world.Witness `json:",omitzero"`
+	Skips   []world.Skip  `json:",omitempty"`
 }
 
 // MayBeOf reports whether nothing shows that the source is of another cluster than the one with this ID, which may be "".

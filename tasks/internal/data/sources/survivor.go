@@ -72,12 +72,17 @@ func (r Replacement) Continue(database Source) Kept {
 
 // hasAllCommits reports whether the survivor's WAL is the most recent one, and the voters without intact data are too
 // few to have committed an entry on their own. A WAL alone proves nothing: only its database shows that it was cut.
+// Each voter's data has to be there, since the cluster may have been recovered from any other.
 func hasAllCommits(copies []Copy, survivor string) bool {
 	own := lists.Find(copies, func(c Copy) bool { return c.Host == survivor })
 	if own == nil || !own.CanReplay() || len(own.Voters) == 0 {
 		return false
 	}
-	read := lists.Map(lists.Filter(copies, Copy.CanReplay), func(c Copy) string { return c.MemberID })
+	memberOf := func(c Copy) string { return c.MemberID }
+	if len(lists.Without(own.Voters, lists.Map(copies, memberOf)...)) > 0 {
+		return false
+	}
+	read := lists.Map(lists.Filter(copies, Copy.CanReplay), memberOf)
 	isLater := func(c Copy) bool { return c.HasWAL() && c.End.IsAfter(own.End) }
 	return len(lists.Without(own.Voters, read...)) < world.Quorum(len(own.Voters)) && !slices.ContainsFunc(copies, isLater)
 }

@@ -46,6 +46,8 @@ func TestLossOfRecovery(t *testing.T) {
 		c.MemberID, c.Voters, c.Gone = "5f", []string{"5f"}, survivor.Voters
 		c.Applied, c.LastWrite, c.End.Index = 1e13, 1e13, 1e13
 	})
+	third := damaged("3f", 58)
+	third.Host = "c"
 	changing := survivor
 	changing.Voters = nil
 	for name, c := range map[string]struct {
@@ -54,12 +56,13 @@ func TestLossOfRecovery(t *testing.T) {
 		isNone bool
 	}{
 		"one WAL of three":          {[]Copy{survivor}, "lose 0 revisions", false},
-		"two WALs of three":         {[]Copy{survivor, other("2f")}, "lose 0 revisions", true},
-		"a WAL that may be cut":     {[]Copy{survivor, damaged("2f", 58)}, "lose 0 revisions", false},
+		"two WALs of three":         {[]Copy{survivor, other("2f"), third}, "lose 0 revisions", true},
+		"a voter without any data":  {[]Copy{survivor, other("2f")}, "lose 0 revisions", false},
+		"a WAL that may be cut":     {[]Copy{survivor, damaged("2f", 58), third}, "lose 0 revisions", false},
 		"removed members with more": {[]Copy{recovered, intact("b", 12, func(c *Copy) { c.MemberID, c.Voters = "2f", survivor.Voters })}, "lose 0 revisions", false},
-		"the WAL of a learner":      {[]Copy{survivor, other("4f")}, "lose 0 revisions", false},
+		"the WAL of a learner":      {[]Copy{survivor, other("4f"), damaged("2f", 58), third}, "lose 0 revisions", false},
 		"a longer WAL":              {[]Copy{survivor, damaged("2f", 62)}, "lose 2 revisions", false},
-		"voters that are changed":   {[]Copy{changing, other("2f")}, "lose 0 revisions", false},
+		"voters that are changed":   {[]Copy{changing, other("2f"), third}, "lose 0 revisions", false},
 	} {
 		r := Replacement{ClusterID: "c", Members: []string{"a", "b", "c"}, Copies: c.copies}
 		got := r.CountLoss(r.Continue(r.describeMember(c.copies[0])))

@@ -2,11 +2,8 @@ package segment
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
-
-	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Base is a complete backup, from which a restore can begin.
@@ -21,19 +18,6 @@ type Base struct {
 	// LostRevision is the end of a history that the cluster had lost then, if that is above Revision; else zero.
 	LostRevision  int64
 	IsOfOddMember bool // its member's data has differed from that of other members
-	// RaisedTo is the revision to which the last restore or recovery before it has raised the cluster's; else zero.
-	RaisedTo int64
-}
-
-// CheckNotRemoved returns an error if a cluster serves at a revision that a recovery has passed over. Only the members
-// that the recovery has removed can do that.
-func CheckNotRemoved(bases []Base, clusterID string, revision int64) error {
-	proof := lists.Find(bases, func(b Base) bool { return b.ClusterID == clusterID && b.RaisedTo > revision })
-	if proof == nil {
-		return nil
-	}
-	return fmt.Errorf("the members that answer were removed by a recovery, and serve old data: they are at revision %d, "+
-		"but backup %s shows that the cluster has continued at %d", revision, proof.Name, proof.RaisedTo)
 }
 
 // Range is a stretch of a chain in which no revision is missing. Everything from its first base to its end can be restored.

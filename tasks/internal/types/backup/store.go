@@ -17,7 +17,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/agekeys"
-	"github.com/etcdplay/etcdplay/tasks/internal/format/segment"
 	"github.com/etcdplay/etcdplay/tasks/internal/format/snaprecord"
 	"github.com/etcdplay/etcdplay/tasks/internal/step/plans"
 )
@@ -82,8 +81,6 @@ type storeState struct {
 	// Unusable says why no backup can be stored with the settings of the place; "" if they are right.
 	Unusable string `json:"unusable"`
 	Warning  string `json:"warning"` // see storeResults
-	// Removed says why the snapshot is known to be of members that a recovery has removed; else "".
-	Removed string `json:"removed,omitempty"`
 }
 
 // isStored reports whether the place has this snapshot as a backup of this run. The snapshot may have
@@ -121,11 +118,7 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 		}
 	}
 	if s.Stored, err = findBackup(ctx, l, p); err == nil && s.Record != nil {
-		all, _ := backup.ListPlace(ctx, l, p, l.Cluster.Name+"/") // old backups that cannot be read must not cost the new one
-		if removed := segment.CheckNotRemoved(backup.ListBases(all, p.Name), s.Record.ClusterID, s.Record.Revision); removed != nil {
-			s.Removed = removed.Error()
-		}
-		s.Warning = warnOfSize(all, makeRecord(l, s, backup.Packed{}))
+		s.Warning = warnOfSize(ctx, l, p, makeRecord(l, s, backup.Packed{}))
 	}
 	return s, err
 }
@@ -149,7 +142,8 @@ func footprintOfStore(_ context.Context, l engine.Look, a storeArgs, _ storeStat
 }
 
 // warnOfSize returns the SizeWarning of a backup that is being stored.
-func warnOfSize(all []backup.Backup, r backup.Record) string {
+func warnOfSize(ctx context.Context, l engine.Look, p engine.BackupPlace, r backup.Record) string {
+	all, _ := backup.ListPlace(ctx, l, p, l.Cluster.Name+"/") // old backups that cannot be read must not cost the new one
 	all = slices.DeleteFunc(all, func(b backup.Backup) bool { return b.Name == r.Name || !b.Taken.Before(r.Taken) })
 	all = append(all, backup.Backup{Record: r, State: backup.Complete})
 	slices.SortFunc(all, backup.CompareAge)
@@ -223,9 +217,9 @@ func describeEncryption(p engine.BackupPlace) string {
 	return "encrypted for " + backup.KeyCount(int64(len(p.Recipients)))
 }
 
-// precheckStore stops the plan if it is not settled which keys to encrypt for. In a loop that keeps going, a guard's
-// refusal is only a warning, and the run would take a snapshot first.
-func precheckStore(_ context.Context, l engine.Look, a storeArgs, _ *world.World) error {
+// precheckStore stops the plan if it is not settled which keys to encrypt for, or if a recovery has removed the members. In
+// a loop that keeps going, a guard's refusal is only a warning, and the run would take a snapshot first.
+func precheckStore(ctx context.Context, l engine.Look, a storeArgs, w *world.World) error {
 	p, err := backup.FindPlace(l.Cluster, a.Place)
 	if err != nil {
 		return nil // the argument is not known yet, or observeStore reports it
@@ -233,7 +227,10 @@ func precheckStore(_ context.Context, l engine.Look, a storeArgs, _ *world.World
 	if _, err := backup.FindRecipients(p); err != nil {
 		return refuseUnusable(a, err.Error()).Err()
 	}
-	return nil
+	if !w.Cluster.MayBeRemoved() {
+		return nil
+	}
+	return w.Cluster.CheckNotRemoved(backup.ReadWitnesses(ctx, l, p))
 }
 
 func refuseUnusable(a storeArgs, why string) world.Verdict {
@@ -249,9 +246,6 @@ func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Ve
 	}
 	if s.isStored() {
 		return v
-	}
-	if s.Removed != "" {
-		check(world.NotRemovedCheck, false, world.RemovedHelp, "%s", s.Removed)
 	}
 	if s.Size > 0 { // it is zero if the plan could not observe
 		help := "save the snapshot again with etcd_snapshot_save"

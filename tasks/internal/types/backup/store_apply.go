@@ -45,7 +45,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err := writeObject(ctx, h.Look, w, file, r); err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
-	addComparisons(ctx, h, &r, p, a, s.Record.Skips)
+	addComparisons(ctx, h, &r, p, a)
 	r.Seconds, r.Stored = time.Since(h.Began).Seconds(), time.Now().UTC()
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -93,9 +93,7 @@ func makeRecord(l engine.Look, s storeState, p backup.Packed) backup.Record {
 		TotalKeys: s.Record.TotalKeys, Version: s.Record.Version, Server: s.Record.Server, Kubernetes: s.Record.Kubernetes, HasAlarm: len(s.Record.Alarms) > 0,
 		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files,
 		V2Keys: s.Record.V2Keys, MissingRevisions: s.Record.MissingRevisions,
-	}
-	for _, skip := range s.Record.Skips {
-		r.RaisedTo = max(r.RaisedTo, skip.To)
+		MemberIDs: s.Record.Members, Index: s.Record.Applied, Skips: s.Record.Skips,
 	}
 	if len(p.Recipients) > 0 {
 		r.File += ".age"

@@ -8,7 +8,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lists"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/cluster/progress"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/data/sources"
@@ -30,12 +29,12 @@ func checkAcceptance(a storeArgs) error {
 const breaksTimeout = time.Minute
 
 // addComparisons completes the record of a snapshot that is stored in a destination. It cannot fail.
-func addComparisons(ctx context.Context, h engine.Hands, r *backup.Record, p engine.BackupPlace, a storeArgs, skips []world.Skip) {
+func addComparisons(ctx context.Context, h engine.Hands, r *backup.Record, p engine.BackupPlace, a storeArgs) {
 	l := h.Look
 	listing, cancel := context.WithTimeout(ctx, breaksTimeout)
 	defer cancel()
 	place := backup.ReadPlace(listing, l, p)
-	r.Breaks = findBreaks(ctx, l, place, *r, skips, a.AcceptLoss)
+	r.Breaks = findBreaks(ctx, l, place, *r, a.AcceptLoss)
 	comparing, end := context.WithCancel(ctx)
 	defer end()
 	go func() { // a run that is stopped still writes the record, and the next backup compares again
@@ -50,11 +49,11 @@ func addComparisons(ctx context.Context, h engine.Hands, r *backup.Record, p eng
 
 // findBreaks returns the Breaks of a record that is being stored. Without them, a backup of an emptied cluster would hide
 // that the cluster has lost writes.
-func findBreaks(ctx context.Context, l engine.Look, place backup.Contents, r backup.Record, skips []world.Skip, acceptLoss string) []sources.Break {
+func findBreaks(ctx context.Context, l engine.Look, place backup.Contents, r backup.Record, acceptLoss string) []sources.Break {
 	ctx, cancel := context.WithTimeout(ctx, breaksTimeout+progress.AtSlowRate(r.Snapshot.Size))
 	defer cancel()
 	account := backup.NewAccount([]backup.Contents{place}, r.Taken)
-	all := account.Compare(ctx, l, backup.Sighting{ClusterID: r.ClusterID, Revision: r.Revision, Time: r.Taken, Skips: skips})
+	all := account.Compare(ctx, l, backup.Sighting{ClusterID: r.ClusterID, Revision: r.Revision, Time: r.Taken, Skips: r.Skips})
 	accepted, _ := time.Parse(time.RFC3339, acceptLoss) // without a time, nothing is accepted
 	for i, b := range all.Breaks {
 		all.Breaks[i].IsAccepted = b.IsAccepted || !b.Time.After(accepted)
