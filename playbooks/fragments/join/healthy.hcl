@@ -5,12 +5,12 @@ locals {
 
 task "etcd_members" "before" { endpoints = local.endpoints }
 
-# A member that has just joined may not have published its name and client URLs yet.
+# A member that has just joined may not have published its name and client URLs yet. An alarm does not end by itself.
 task "etcd_health" "before_health" {
   endpoints = local.endpoints
   timeout   = var.health_timeout
 
-  retry { until = self.ok }
+  retry { until = self.ok || length(self.alarms) > 0 }
 }
 
 task "assert" "all_healthy" {
