@@ -99,6 +99,21 @@ func TestEngines(t *testing.T) {
 	}
 }
 
+// The hosts have no etcd outside their containers, so the private etcd that applies the WAL has to do without one.
+func TestContainersRecover(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"compose-environment", "podman-named-volume"} {
+		t.Run(name, func(t *testing.T) {
+			c := installContainers(t, name)
+			c.run("stop-member", "hosts="+hostName(2)+","+hostName(3), "allow_downtime=true")
+			c.etcdplay(0, append(c.arguments("recover-quorum-v3"), "--confirm", "lose 0 revisions")...)
+			c.reboot(1, 2, 3)
+			c.awaitGreeting(1, 2, 3)
+			c.expectCheck("3 of 3 members serve", "", "-i", c.file)
+		})
+	}
+}
+
 func (c containerCluster) arguments(playbook string, variables ...string) []string {
 	args := []string{"run", playbook, "--yes", "-i", c.file}
 	for _, v := range variables {
