@@ -115,13 +115,19 @@ func (a *application) use(value string) {
 	a.check(a.beginWatch())
 }
 
-// beginWatch tries again if its token is refused. The library logs in anew for each stream, and a member refuses a
-// simple token until it has applied that login (etcd issue 18437), also in a cluster that was never restored.
-func (a *application) beginWatch() (err error) {
-	for range 5 {
+func (a *application) beginWatch() error {
+	return openStream(func() error {
 		a.watch = a.own.Watch(a.t.Context(), "/written", clientv3.WithRev(a.seen))
 		first := <-a.watch
-		if err = first.Err(); err == nil || !strings.Contains(err.Error(), rpctypes.ErrInvalidAuthToken.Error()) {
+		return first.Err()
+	})
+}
+
+// openStream tries again if its token is refused. The library logs in anew for each stream, and a member refuses a
+// simple token until it has applied that login (etcd issue 18437), also in a cluster that was never restored.
+func openStream(open func() error) (err error) {
+	for range 5 {
+		if err = open(); err == nil || !strings.Contains(err.Error(), rpctypes.ErrInvalidAuthToken.Error()) {
 			break
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -146,7 +152,11 @@ func (a *application) expectFreshStart(after string) {
 	case <-limit:
 		a.t.Fatalf("after %s: the watch gets neither a write nor an error", after)
 	}
-	if _, err := a.own.KeepAliveOnce(a.context(), a.session.Lease()); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+	err = openStream(func() error {
+		_, err := a.own.KeepAliveOnce(a.context(), a.session.Lease())
+		return err
+	})
+	if !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		a.t.Errorf("after %s: renewing the old lease gives %v", after, err)
 	}
 	select {
