@@ -105,7 +105,7 @@ func TestContainersRecover(t *testing.T) {
 	for _, name := range []string{"compose-environment", "podman-named-volume"} {
 		t.Run(name, func(t *testing.T) {
 			c := installContainers(t, name)
-			c.run("stop-member", "hosts="+hostName(2)+","+hostName(3), "allow_downtime=true")
+			c.run("stop-member", "hosts=m2,m3", "allow_downtime=true")
 			c.etcdplay(0, append(c.arguments("recover-quorum-v3"), "--confirm", "lose 0 revisions")...)
 			c.reboot(1, 2, 3)
 			c.awaitGreeting(1, 2, 3)
