@@ -42,18 +42,23 @@ func (r *runner) openNotes(ctx context.Context, plan *Plan) {
 
 // findWitness is runnote.Run.Witness.
 func (r *runner) findWitness(isEnd bool) *world.Witness {
-	return readState(r, func(s *history.State) *world.Witness {
+	w := readState(r, func(s *history.State) *world.Witness {
 		isTrusted := s.Replaced || (isEnd && !r.world.Cluster.MayBeRemoved())
 		if !isTrusted {
 			return nil
 		}
 		return r.world.Cluster.AsWitness()
 	})
+	if w != nil {
+		w.Time = r.now().UTC()
+	}
+	return w
 }
 
 // refuseRemovedMembers keeps a run from beginning its changes on members that a recovery has removed.
 func (c *change) refuseRemovedMembers(context.Context) (stageEnd, error) {
-	if !c.changesCluster() || readState(c.runner, (*history.State).WasAnySent) {
+	needsCheck := func(s *history.State) bool { return !s.WasAnySent() && c.world.Cluster.MayBeRemoved() }
+	if !c.changesCluster() || !readState(c.runner, needsCheck) {
 		return nextStage, nil
 	}
 	return nextStage, c.notes.CheckNotRemoved(readState(c.runner, func(*history.State) world.Cluster { return c.world.Clone().Cluster }))

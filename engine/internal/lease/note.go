@@ -215,8 +215,10 @@ func (f noteFile) outdates(old noteFile) bool {
 		return IsClosed(f.Note)
 	case f.Process != old.Process:
 		return f.Process > old.Process
+	case f.End != old.End:
+		return old.End == ""
 	}
-	return (f.End != "" && old.End == "") || (f.End == old.End && f.Witness != nil && old.Witness == nil)
+	return f.Witness != nil && old.Witness == nil
 }
 
 // listNotes returns one note for each run, newest first.

@@ -34,7 +34,7 @@ type Run struct {
 
 	Now      func() time.Time
 	Describe func() lease.Note // see the function Describe
-	// Witness returns Note.Witness, without its time. Before the end, it returns only a cluster that the run has made.
+	// Witness returns Note.Witness. Before the end, it returns only a cluster that the run has made.
 	Witness func(isEnd bool) *world.Witness
 	Say     func(sentence string)
 	Warn    func(engine.Diagnostic)
@@ -100,7 +100,7 @@ func (k *Keeper) Leave(ctx context.Context, takesOver []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	takesOver = lists.Without(takesOver, k.taken...)
-	made := k.findWitness(false)
+	made := k.run.Witness(false)
 	hasNews := k.own == nil || len(takesOver) > 0 || (made != nil && k.own.Witness == nil)
 	if !k.mayWrite() || !hasNews {
 		return
@@ -164,16 +164,8 @@ func (k *Keeper) End(ctx context.Context, end string, hasEarlierChanges bool) {
 		return
 	}
 	own := k.describeUnfinished()
-	own.End, own.Witness = end, cmp.Or(k.findWitness(true), own.Witness)
+	own.End, own.Witness = end, cmp.Or(k.run.Witness(true), own.Witness)
 	_ = k.book.Write(context.WithoutCancel(ctx), own) // the outcome of the run does not depend on its note
-}
-
-func (k *Keeper) findWitness(isEnd bool) *world.Witness {
-	w := k.run.Witness(isEnd)
-	if w != nil {
-		w.Time = k.run.Now().UTC()
-	}
-	return w
 }
 
 // CheckNotRemoved refuses the first change of a run if a recovery has removed the members that serve. A restore may
